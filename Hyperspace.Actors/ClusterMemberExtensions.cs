@@ -21,14 +21,14 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors;
 
 /// <summary>
-/// Extension methods that host a cluster member (ADR-0060). A member is a follower process that handles a share of the peer's sessions, channels and inbound
-/// calls.
+/// Extension methods that host a cluster member (ADR-0060). A peer can run as several processes, one of which is the leader. A member is one of the other
+/// processes, and handles a share of the peer's sessions, channels and inbound calls.
 /// </summary>
 public static class ClusterMemberExtensions
 {
     /// <summary>
-    /// A digest that identifies this build. A cluster member must have the same digest as the leader, because cluster messages are compatible only within one
-    /// build.
+    /// A digest that identifies this build. All processes in a cluster must have the same digest, because different builds cannot read each other's cluster
+    /// messages.
     /// </summary>
     public static string BuildDigest { get; } = Digest($"{typeof(PeerOptions).Module.ModuleVersionId} {typeof(Refusal).Module.ModuleVersionId}");
 
@@ -66,7 +66,7 @@ public static class ClusterMemberExtensions
 
     /// <summary>
     /// Adds a cluster member to a host. The host must already have logging configured. <paramref name="options"/> must specify the member's address, the
-    /// leader's address, the database and the leader's election term. The actor system terminates when the member leaves the cluster.
+    /// leader's address, the database and the leader's election term. The member's actor system terminates when the member leaves the cluster.
     /// </summary>
     public static IServiceCollection AddHyperspaceMember(this IServiceCollection services, PeerOptions options)
     {

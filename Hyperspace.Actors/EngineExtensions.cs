@@ -27,8 +27,8 @@ public static class EngineExtensions
         options is { Cluster: not null, Database.Term: var term } ? string.Create(CultureInfo.InvariantCulture, $"hyperspace-{term}") : "hyperspace";
 
     /// <summary>
-    /// Configures the two <see cref="Journals"/> and restricts serialization to known types. If <see cref="PeerOptions.Cluster"/> is set, the process is part
-    /// of a cluster. It joins as a member if <see cref="PeerOptions.Gateway"/> is also set, and otherwise starts the cluster as its leader.
+    /// Configures the two <see cref="Journals"/> and restricts serialization to known types. If <see cref="PeerOptions.Cluster"/> is set, also configures
+    /// clustering. The process then starts a new cluster as the leader, or joins the leader's cluster if <see cref="PeerOptions.Gateway"/> is set.
     /// </summary>
     public static AkkaConfigurationBuilder WithHyperspaceEngine(this AkkaConfigurationBuilder builder, PeerOptions options, ILoggerFactory loggerFactory) =>
         builder

@@ -31,8 +31,8 @@ public sealed record HyperspaceClientOptions
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(11);
 
     /// <summary>
-    /// Returns the working directory if tools can safely be allowed to read it. Returns null if it is the home directory or one of its ancestors, because these
-    /// contain all of the user's files.
+    /// Returns the working directory if tools can safely be allowed to read it. Returns null if the working directory is the home directory or one of its
+    /// ancestors, because these contain all of the user's files.
     /// </summary>
     /// <param name="current">The working directory.</param>
     /// <param name="home">The home directory.</param>
@@ -40,8 +40,8 @@ public sealed record HyperspaceClientOptions
 }
 
 /// <summary>
-/// A client for the peer that runs on this machine. The client reconnects after the peer restarts. It retries an interrupted call only if there is no risk of
-/// executing or paying for the call twice. This type is thread-safe.
+/// A client for the peer that runs on this machine. The client reconnects after the peer restarts. An interrupted call is retried only if the retry cannot
+/// cause duplicate work or a duplicate payment. This type is thread-safe.
 /// </summary>
 public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
 {
@@ -53,7 +53,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     private readonly string _dataDirectory;
     private readonly HttpClient _http;
 
-    /// <summary>Creates a client. The peer is not located until the first call.</summary>
+    /// <summary>Creates a client. The client does not look for the running peer until the first call.</summary>
     public HyperspaceClient(HyperspaceClientOptions? options = null)
     {
         _options = options ?? new HyperspaceClientOptions();

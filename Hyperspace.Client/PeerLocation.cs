@@ -18,7 +18,8 @@ public sealed record PeerLocation(Uri Url, string Token)
             : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".hyperspace");
 
     /// <summary>
-    /// Reads the API URL and token from a data directory. Returns null if no peer has written them. A result does not guarantee that the peer is still running.
+    /// Reads the API URL and token from a data directory. Returns null if no peer has written them. The files can outlive the peer, so a non-null result does
+    /// not guarantee that the peer is still running.
     /// </summary>
     /// <exception cref="IOException">The files cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The files belong to another user.</exception>

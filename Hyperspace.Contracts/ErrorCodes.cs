@@ -30,22 +30,22 @@ public static class ErrorCodes
     /// <summary>The peer cannot be reached.</summary>
     public const string PeerUnreachable = "PEER_UNREACHABLE";
 
-    /// <summary>The tool has a price, but the call carried no voucher or the price was not approved.</summary>
+    /// <summary>The tool has a price, but the call included no voucher or the caller had not approved the price.</summary>
     public const string PaymentRequired = "PAYMENT_REQUIRED";
 
     /// <summary>The voucher was not signed by the payer.</summary>
     public const string PaymentBadSignature = "PAYMENT_BAD_SIGNATURE";
 
-    /// <summary>The voucher's cumulative amount does not exceed the amount already accepted. The voucher is a replay or is outdated.</summary>
+    /// <summary>The voucher was already used or is outdated: its cumulative amount does not exceed the amount that the payee has already accepted.</summary>
     public const string PaymentStaleVoucher = "PAYMENT_STALE_VOUCHER";
 
-    /// <summary>The voucher increases the cumulative amount by less than the price.</summary>
+    /// <summary>The voucher does not cover the price: it adds less than the price to the channel's cumulative amount.</summary>
     public const string PaymentInsufficient = "PAYMENT_INSUFFICIENT";
 
     /// <summary>The voucher exceeds the channel's deposit or the credit limit.</summary>
     public const string PaymentOverDeposit = "PAYMENT_OVER_DEPOSIT";
 
-    /// <summary>The payer's earlier payments could not be settled on chain, so the payer still owes that amount.</summary>
+    /// <summary>The payer has an outstanding debt, because its earlier payments could not be settled on chain.</summary>
     public const string PayerOwes = "PAYER_OWES";
 
     /// <summary>The channel is closed or is unknown to the payee.</summary>
@@ -57,7 +57,7 @@ public static class ErrorCodes
     /// <summary>The outcome of a payment is not known yet. The amount stays reserved and is not paid again.</summary>
     public const string PaymentPending = "PAYMENT_PENDING";
 
-    /// <summary>The request was already paid and served, and its result is no longer stored.</summary>
+    /// <summary>The request was already paid and served, but its result is no longer stored and cannot be returned again.</summary>
     public const string AlreadyServed = "ALREADY_SERVED";
 
     /// <summary>The identifier was already used for a different request.</summary>
@@ -75,7 +75,9 @@ public static class ErrorCodes
     /// <summary>A value exceeds its size limit, in bytes or items.</summary>
     public const string TooLarge = "TOO_LARGE";
 
-    /// <summary>A signed message (envelope) was rejected. Its signature is missing or invalid, or it has expired, was replayed or has the wrong type.</summary>
+    /// <summary>
+    /// A signed message (envelope) was rejected. Either the signature is missing or invalid, or the message has expired, was replayed or has the wrong type.
+    /// </summary>
     public const string BadEnvelope = "BAD_ENVELOPE";
 
     /// <summary>This peer could not start or reach an MCP server, or could not call an A2A agent.</summary>
@@ -94,11 +96,14 @@ public static class ErrorCodes
     public const string ChainNotConfigured = "CHAIN_NOT_CONFIGURED";
 
     /// <summary>
-    /// The tool's price exceeds the quoted price, the last price paid, or the caller's maximum. The amounts are in <c>data.price</c> and <c>data.limit</c>.
+    /// The tool's price is higher than the caller's limit. The limit is the caller's maximum price, or else the price that was last quoted or paid. The amounts
+    /// are in <c>data.price</c> and <c>data.limit</c>.
     /// </summary>
     public const string PriceChanged = "PRICE_CHANGED";
 
-    /// <summary>The peer's version does not implement this protocol feature. The current version implements all features.</summary>
+    /// <summary>
+    /// The peer runs a software version that does not implement this protocol feature. Peers that run the current version never return this code.
+    /// </summary>
     public const string NotImplemented = "NOT_IMPLEMENTED";
 
     /// <summary>An internal error occurred in this peer. See the log for details.</summary>

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Hyperspace.Contracts;
 
 /// <summary>
-/// Formats and parses error strings of the form <c>CODE: message</c>. Failures take this form in journals, on the wire and in API results. Use the strings only
-/// in those places, and pass a <see cref="Refusal"/> everywhere else.
+/// Formats and parses error strings of the form <c>CODE: message</c>. Errors use this form in journals, network messages and API results. All other code should
+/// pass errors as a <see cref="Refusal"/> instead of a string.
 /// </summary>
 public static class ErrorText
 {
@@ -18,8 +18,8 @@ public static class ErrorText
     public static string ToErrorText(this Refusal refusal) => Format(refusal.Code, refusal.Message);
 
     /// <summary>
-    /// Parses a <c>CODE: message</c> string into a refusal. If the string has no code, as can happen with errors from other peers, the refusal's code is empty.
-    /// Formatting the refusal reproduces the original string.
+    /// Parses a <c>CODE: message</c> string into a refusal. Errors from other peers may have no code, in which case the refusal's code is empty. Formatting the
+    /// refusal reproduces the original string.
     /// </summary>
     public static Refusal Parse(string text) =>
         GetCode(text) is { Length: > 0 } code && text.Length > code.Length

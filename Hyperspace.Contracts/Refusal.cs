@@ -5,6 +5,8 @@ namespace Hyperspace.Contracts;
 /// <param name="Message">A message that describes the failure and how to resolve it.</param>
 public sealed record Refusal(string Code, string Message)
 {
-    /// <summary>Machine-readable details as a JSON object. The object's members appear next to <c>code</c> in the <c>data</c> of a JSON-RPC error.</summary>
+    /// <summary>
+    /// Machine-readable details as a JSON object. In a JSON-RPC error, these properties are added to the error's <c>data</c> object, next to <c>code</c>.
+    /// </summary>
     public string? Data { get; init; }
 }

@@ -6,8 +6,8 @@ using System.Text.Unicode;
 namespace Hyperspace.Contracts;
 
 /// <summary>
-/// Parses JSON and validates all of its strings up front. The .NET parser accepts invalid UTF-8 and escaped unpaired surrogates. It fails only later, when the
-/// string is read, and with an unexpected exception type. This class throws a <see cref="JsonException"/> during parsing instead.
+/// Parses JSON and validates all of its strings up front. The .NET parser accepts strings that contain invalid UTF-8 or escaped unpaired surrogates. Reading
+/// such a string later throws an exception of an unexpected type. This class throws a <see cref="JsonException"/> during parsing instead.
 /// </summary>
 public static class StrictJson
 {

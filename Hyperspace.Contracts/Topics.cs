@@ -3,7 +3,7 @@ namespace Hyperspace.Contracts;
 /// <summary>The gossip topic names that all peers use.</summary>
 public static class Topics
 {
-    /// <summary>The parent of all capability topics. New peers subscribe to this topic.</summary>
+    /// <summary>The parent of all gossip topics on which peers advertise their capabilities. New peers subscribe to this topic.</summary>
     public const string Capabilities = "hyperspace/capabilities";
 
     /// <summary>The prefix of the trajectory topics.</summary>
@@ -21,7 +21,7 @@ public static class Topics
     /// <summary>The topic on which each peer publishes statistics for search ranking, aggregated from its own votes and runs.</summary>
     public const string MatrixModel = "hyperspace/matrix/model";
 
-    /// <summary>The topic on which peers announce that they store partitions (vnodes) of the distributed memory, and which data they have.</summary>
+    /// <summary>The topic on which each peer announces which partitions (vnodes) of the distributed memory it stores, and which data it has.</summary>
     public const string Memory = "hyperspace/crdt/sync/memory";
 
     /// <summary>The prefix of the topics on which tasks are offered.</summary>
@@ -46,7 +46,7 @@ public static class Topics
 /// <summary>The type identifiers of signed envelopes.</summary>
 public static class EnvelopeTypes
 {
-    /// <summary>The envelope type for a <c>CapabilityRecord</c> payload.</summary>
+    /// <summary>The type name of a signed message (envelope) that contains a <c>CapabilityRecord</c>.</summary>
     public const string Capabilities = "hyperspace.capabilities";
 
     /// <summary>The envelope type for a <c>CapabilityQuery</c> payload.</summary>
@@ -55,7 +55,7 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>Trajectory</c> payload.</summary>
     public const string Trajectory = "hyperspace.trajectory";
 
-    /// <summary>The envelope type for an <c>ExemplarCredits</c> payload.</summary>
+    /// <summary>The type name of a signed message (envelope) that contains an <c>ExemplarCredits</c> record.</summary>
     public const string ExemplarCredits = "hyperspace.exemplar-credits";
 
     /// <summary>The envelope type for a <c>PlaybookDelta</c> payload.</summary>
@@ -110,7 +110,7 @@ public static class RpcMethods
     /// <summary>Opens a payment channel. Unary: <c>OpenChannel</c> → <c>OpenChannelReply</c>.</summary>
     public const string ChannelOpen = "channel.open";
 
-    /// <summary>Returns the payee's state of a channel. Unary: <c>ChannelQuery</c> → <c>ChannelStanding</c>.</summary>
+    /// <summary>Returns the state of a channel as the payee sees it. Unary: <c>ChannelQuery</c> → <c>ChannelStanding</c>.</summary>
     public const string ChannelStatus = "channel.status";
 
     /// <summary>Returns the payee's channel terms. Unary: <c>ChannelTermsQuery</c> → <c>ChannelTermsReply</c>.</summary>
@@ -137,7 +137,10 @@ public static class RpcMethods
     /// <summary>Synchronizes the trajectories of a task type. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
     public const string TrajectoriesSync = "trajectories.sync";
 
-    /// <summary>Returns the full body of a trajectory. Unary: <c>TrajectoryBodyRequest</c> → <c>TrajectoryBodyReply</c>.</summary>
+    /// <summary>
+    /// Returns the complete version of a run (trajectory) that was published in truncated form. Unary: <c>TrajectoryBodyRequest</c> →
+    /// <c>TrajectoryBodyReply</c>.
+    /// </summary>
     public const string TrajectoriesBody = "trajectories.body";
 
     /// <summary>Stores memory records on a replica. Unary: <c>MemoryPutRequest</c> → <c>MemoryPutReply</c>.</summary>
@@ -147,8 +150,8 @@ public static class RpcMethods
     public const string MemoryMissing = "memory.missing";
 
     /// <summary>
-    /// Synchronizes one partition (vnode) of the distributed memory. The request's set name is the partition number. Unary: <c>SetSyncRequest</c> →
-    /// <c>SetSyncReply</c>.
+    /// Synchronizes one partition (vnode) of the distributed memory. The partition number is passed as the name of the set to synchronize. Unary:
+    /// <c>SetSyncRequest</c> → <c>SetSyncReply</c>.
     /// </summary>
     public const string MemorySync = "memory.sync";
 
@@ -159,7 +162,8 @@ public static class RpcMethods
     public const string MemoryRecall = "memory.recall";
 
     /// <summary>
-    /// Returns a peer's announcement that it stores part of the distributed memory. Unary: empty → <c>Envelope</c> that contains a <c>MemoryHolder</c>.
+    /// Returns the signed announcement in which the called peer states that it stores part of the distributed memory. Unary: empty → <c>Envelope</c> that
+    /// contains a <c>MemoryHolder</c>.
     /// </summary>
     public const string MemoryHolder = "memory.holder";
 

@@ -21,7 +21,8 @@ public interface IPeerStream : IAsyncDisposable
     ValueTask CloseWriteAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Writes the final bytes and closes the stream for writing. If the transport supports it, both are sent together so that the remote peer wakes only once.
+    /// Writes the final bytes and closes the stream for writing. If the transport supports it, the bytes and the close signal are sent together, so that the
+    /// remote peer handles both at once.
     /// </summary>
     /// <exception cref="IOException">The stream was reset or the connection was closed.</exception>
     async ValueTask WriteLastAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)

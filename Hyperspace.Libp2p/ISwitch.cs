@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p;
 /// <summary>Handles an inbound stream. The stream is closed when the task completes, or reset if the task faults.</summary>
 public delegate Task StreamHandler(IPeerStream stream, CancellationToken cancellationToken);
 
-/// <summary>A peer store entry: the peer's addresses and, once it is identified, its protocols and agent version.</summary>
+/// <summary>An entry in the peer store. It holds a peer's addresses and, after the peer has completed Identify, its protocols and agent version.</summary>
 /// <param name="Peer">The peer's id.</param>
 /// <param name="Addresses">The peer's known addresses, most recently seen first. May be empty.</param>
 /// <param name="Protocols">The protocols reported by Identify. Empty until the peer is identified.</param>
@@ -14,7 +14,8 @@ public delegate Task StreamHandler(IPeerStream stream, CancellationToken cancell
 public sealed record PeerRecord(PeerId Peer, IReadOnlyList<Multiaddr> Addresses, IReadOnlyList<string> Protocols, string? AgentVersion)
 {
     /// <summary>
-    /// The latest signed peer record of the peer, in its signed envelope (libp2p RFC 0002 and 0003). The envelope can be forwarded to other peers.
+    /// The latest record that the peer signed about itself, still in its signed envelope (libp2p RFC 0002 and 0003). The envelope can be forwarded to other
+    /// peers.
     /// </summary>
     public byte[]? SignedRecord { get; init; }
 }
@@ -46,8 +47,8 @@ public interface ISwitch
     PeerId LocalPeer { get; }
 
     /// <summary>
-    /// The addresses that this peer advertises, without the <c>/p2p</c> suffix. The listen addresses come first, with the ports that were actually bound. Any
-    /// additional addresses to announce follow them.
+    /// The addresses that this peer advertises, without the <c>/p2p</c> suffix. The list starts with the listen addresses, which contain the ports that were
+    /// actually bound. It ends with any additional addresses that the peer announces.
     /// </summary>
     IReadOnlyList<Multiaddr> ListenAddresses { get; }
 
@@ -62,8 +63,8 @@ public interface ISwitch
 
     /// <summary>
     /// Registers a handler like <see cref="Handle(string, StreamHandler, int)"/>. If <paramref name="runOnLimited"/> is true, the protocol is also served on
-    /// limited connections, which otherwise reject it. A limited connection goes through a relay that caps its data and duration, commonly at 128 KiB and two
-    /// minutes.
+    /// limited connections. Otherwise, such connections cannot use the protocol. A limited connection goes through a relay that restricts the amount of data
+    /// and the duration, commonly to 128 KiB and two minutes.
     /// </summary>
     void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer, bool runOnLimited) => Handle(protocol, handler, maxInboundPerPeer);
 
@@ -97,14 +98,14 @@ public interface ISwitch
     void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses);
 
     /// <summary>
-    /// Returns whether this peer dialed at least one of its open connections to <paramref name="peer"/>. GossipSub uses this to keep some outbound peers in
-    /// every mesh.
+    /// Returns whether at least one open connection to <paramref name="peer"/> is outbound, meaning that the local peer dialed it. GossipSub uses this to keep
+    /// some peers with outbound connections in every mesh.
     /// </summary>
     bool HasDialed(PeerId peer) => false;
 
     /// <summary>
-    /// Returns the remote IP addresses of the open connections to <paramref name="peer"/>. Relayed connections are excluded because their address is the
-    /// relay's.
+    /// Returns the remote IP addresses of the open connections to <paramref name="peer"/>. Relayed connections are excluded because they reveal only the
+    /// relay's IP address.
     /// </summary>
     IReadOnlyList<IPAddress> GetRemoteIps(PeerId peer) => [];
 
@@ -115,7 +116,7 @@ public interface ISwitch
     void Tag(PeerId peer, string tag, int value) { }
 
     /// <summary>
-    /// Adds or removes a protection tag on a peer. A peer with at least one protection tag is never disconnected to reduce the number of connections.
+    /// Adds or removes a protection tag on a peer. When the switch closes excess connections, it never disconnects a peer that has a protection tag.
     /// </summary>
     void Protect(PeerId peer, string tag, bool isProtected) { }
 

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// A rate limiter with one token bucket per key. The burst size equals the per-minute rate. When the limit on keys is reached, buckets that have fully refilled
-/// are evicted to make room. If there are none, requests for new keys are rejected. This type is not thread-safe.
+/// A rate limiter with one token bucket per key. The burst size equals the per-minute rate. When the maximum number of keys is reached, buckets that have fully
+/// refilled are evicted to make room. If no bucket can be evicted, requests for new keys are rejected. This type is not thread-safe.
 /// </summary>
 /// <param name="perMinute">The maximum number of requests per key per minute.</param>
 /// <param name="maxKeys">The maximum number of keys to track.</param>

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// Rate-limits one kind of log line so that remote peers cannot flood the log. After an initial burst, one line is allowed per interval. That line reports how
-/// many lines were suppressed. This type is thread-safe.
+/// Rate-limits one kind of log line so that remote peers cannot flood the log. After an initial burst, one line is allowed per interval. Each allowed line
+/// reports how many lines were suppressed before it. This type is thread-safe.
 /// </summary>
 /// <param name="time">The time provider.</param>
 /// <param name="burst">The maximum number of lines in a burst.</param>

@@ -11,19 +11,21 @@ public static class TraceContext
     public const string Field = "traceparent";
 
     /// <summary>
-    /// The <c>traceparent</c> of the current activity, or null if neither this process nor its caller is recording the trace. If tracing is enabled in this
-    /// process, a value is returned even for a trace that was not sampled. Downstream peers then know not to record that trace either.
+    /// The <c>traceparent</c> value of the current activity, or null if neither this process nor its caller is recording the trace. As an exception, if tracing
+    /// is enabled in this process, a trace that was not sampled also has a value. That value tells the peers that this process calls not to record the trace
+    /// either.
     /// </summary>
     public static string? Current => Activity.Current is { IdFormat: ActivityIdFormat.W3C } now && (now.Recorded || now.Source.HasListeners()) ? now.Id : null;
 
     /// <summary>
-    /// The attributes that mark an activity as started by an outside caller, such as a remote peer. Outside calls have their own rate limit for tracing, so
-    /// such an activity does not count against <see cref="Rate"/>.
+    /// The attributes that mark an activity as started by an outside caller, such as a remote peer. Such an activity does not count against the
+    /// <see cref="Rate"/> limiter, because the tracing of outside calls is limited separately.
     /// </summary>
     public static IReadOnlyList<KeyValuePair<string, object?>> StrangerCallTags { get; } = [new("hyperspace.caller", "outside")];
 
     /// <summary>
-    /// The rate limiter that this process's trace sampler uses, or null if it is unknown. If it is null, the sampler is consulted for every activity.
+    /// The rate limiter that this process's trace sampler uses, or null if the limiter is unknown. Without a known limiter, the sampler is consulted for every
+    /// activity.
     /// </summary>
     public static TraceRateLimiter? Rate { get; set; }
 
@@ -48,8 +50,9 @@ public static class TraceContext
             : null;
 
     /// <summary>
-    /// Starts an activity with an explicit parent context. Use this when the parent arrived over the network or in an actor message, because the current
-    /// activity is not carried along in those cases. If the source has no listeners, the activity records nothing but still propagates the trace.
+    /// Starts an activity with an explicit parent context. Use this when the parent context arrived over the network or in an actor message, because
+    /// <c>Activity.Current</c> does not flow across those boundaries. If the activity source has no listeners, the activity records nothing but still
+    /// propagates the trace.
     /// </summary>
     /// <param name="source">The activity source.</param>
     /// <param name="name">The activity name.</param>

@@ -8,14 +8,14 @@ public sealed class TraceRateLimiter(TimeProvider time)
     public const int Burst = 600;
 
     /// <summary>
-    /// The number of tokens added per <see cref="Interval"/>. The resulting rate is half the rate at which a remote peer traces the calls of one caller. The
-    /// other half remains available for traces that agents start themselves.
+    /// The number of tokens added per <see cref="Interval"/>. This allows 30 new traces per minute, which is half of the 60 calls per minute that a remote peer
+    /// traces for one caller. The other half remains available for traces that agents start themselves.
     /// </summary>
     public const int PerInterval = 10;
 
     /// <summary>
-    /// The interval at which tokens are added, in batches. If tokens were added one at a time, a trace would be as likely to start in the middle of a call as
-    /// at its beginning.
+    /// The interval at which a batch of tokens is added. Batching helps traces to start at the beginning of a call. A token that was added alone would just as
+    /// likely be taken in the middle of a call.
     /// </summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
 

@@ -8,12 +8,15 @@ using Nethereum.ABI.FunctionEncoding;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// Encodes contract call data with the Solidity ABI. Pass byte[] for <c>address</c>, <c>bytes32</c> and <c>bytes</c>, a string for <c>string</c>, and a number
-/// for integer types.
+/// Encodes contract call data with the Solidity ABI. Pass <c>address</c>, <c>bytes32</c> and <c>bytes</c> arguments as byte arrays. Pass <c>string</c>
+/// arguments as strings, and integer arguments as numbers.
 /// </summary>
 internal static class Abi
 {
-    /// <summary>Encodes a call as the selector of a function, such as <c>transfer(address,uint256)</c>, followed by its arguments.</summary>
+    /// <summary>
+    /// Encodes a contract call as the function's selector followed by the arguments. The function is specified by its signature, such as
+    /// <c>transfer(address,uint256)</c>.
+    /// </summary>
     /// <exception cref="ArgumentException">The number or types of the arguments do not match the signature.</exception>
     /// <exception cref="AbiEncodingException">A number is out of range for its type.</exception>
     public static byte[] EncodeCall(string signature, params object[] arguments) =>

@@ -23,12 +23,15 @@ public static class ChainExtensions
     }
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Chain"/>, which resumes the pending transactions in the journal. Call this method after registering the engine. Requires
-    /// <see cref="AddChains"/> and the <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
+    /// Registers the actor that submits blockchain transactions, under <see cref="ActorKeys.Chain"/>. The actor resumes any pending transactions that it finds
+    /// in the journal. Call this method after the actor system is configured. Requires <see cref="AddChains"/> and the <see cref="PeerIdentity"/> and
+    /// <see cref="TimeProvider"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder) => builder.WithChains(new ChainPollingOptions());
 
-    /// <summary>Registers <see cref="ActorKeys.Chain"/> with custom polling and retry intervals.</summary>
+    /// <summary>
+    /// Registers the actor that submits blockchain transactions, under <see cref="ActorKeys.Chain"/>, with custom polling and retry intervals.
+    /// </summary>
     internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainPollingOptions times) =>
         builder
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)

@@ -9,41 +9,44 @@ namespace Hyperspace.Actors.Chain;
 /// <param name="TransactionRequest">The submitted request. The call data is discarded when the intent is final.</param>
 internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
 {
-    /// <summary>The hash of the request, which prevents the intent ID from ever being reused for a different transaction.</summary>
+    /// <summary>The hash of the transaction request. It is used to reject a different request that reuses the same ID.</summary>
     public required ReadOnlyMemory<byte> ContentHash { get; init; }
 
     /// <summary>The signed transactions, oldest first. All have the same sender and nonce.</summary>
     public ImmutableList<ChainEvents.Signed> Signed { get; init; } = [];
 
-    /// <summary>The execution result, or null if the intent has not been executed.</summary>
+    /// <summary>The result of the transaction, or null if the transaction has not been executed.</summary>
     public ChainEvents.Executed? Executed { get; init; }
 
-    /// <summary>The reason that the intent will never be executed, or null if it was not rejected.</summary>
+    /// <summary>The reason why the requested transaction will never be executed, or null if the request was not rejected.</summary>
     public string? RejectionReason { get; init; }
 
-    /// <summary>The time at which this process last sent the newest transaction, or null if it has not sent it. This value is not persisted.</summary>
+    /// <summary>
+    /// The time at which this process last sent the most recently signed transaction, or null if that transaction has not been sent by this process. This value
+    /// is not persisted.
+    /// </summary>
     public DateTimeOffset? SentAt { get; init; }
 
     /// <summary>
-    /// The block number at which this peer first saw that an unknown transaction had used the intent's nonce. Null if there is no such conflict. This value is
-    /// not persisted.
+    /// The block number at which this peer first noticed a nonce conflict, or null if there is no conflict. A conflict means that an unknown transaction has
+    /// used the nonce assigned to this request. This value is not persisted.
     /// </summary>
     public ulong? NonceConflictSince { get; init; }
 
-    /// <summary>The most recent error while the intent was pending. This value is not persisted.</summary>
+    /// <summary>The most recent error that occurred while the requested transaction was pending. This value is not persisted.</summary>
     public string? Error { get; init; }
 
     public string Id => TransactionRequest.IntentId;
 
     public bool IsFinal => Executed is not null || RejectionReason is not null;
 
-    /// <summary>Whether a transaction has been signed for this intent and its result is not final yet. The transaction may already have been sent.</summary>
+    /// <summary>Whether the requested transaction has been signed but has no final result yet. The transaction may or may not have been sent.</summary>
     public bool IsInFlight => !IsFinal && !Signed.IsEmpty;
 
     /// <summary>Whether the intent is waiting to be signed.</summary>
     public bool IsQueued => !IsFinal && Signed.IsEmpty;
 
-    /// <summary>Converts the intent to the view that is returned to callers.</summary>
+    /// <summary>Converts the transaction request and its progress to the form that is returned to callers.</summary>
     public ChainIntentView ToView()
     {
         var status = Executed is { } executed
@@ -124,6 +127,9 @@ internal sealed record ChainPollingOptions
     /// </summary>
     public TimeSpan FeeBumpDelay { get; init; } = TimeSpan.FromSeconds(45);
 
-    /// <summary>The number of blocks to wait before rejecting a pending transaction whose nonce appears to have been used by an unknown transaction.</summary>
+    /// <summary>
+    /// The number of blocks to wait before a nonce conflict causes a pending transaction to be rejected. A conflict means that an unknown transaction appears
+    /// to have used the same nonce.
+    /// </summary>
     public ulong NonceConflictBlocks { get; init; } = 64;
 }

@@ -5,7 +5,8 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// Uses the result of polling a chain's node to update this peer's pending transactions. Also signs new transactions and replacements with higher fees.
+/// Updates this peer's pending transactions from the latest response of a chain's node. Also signs new transactions, and signs higher-fee replacements for
+/// pending ones.
 /// </summary>
 internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
 {
@@ -13,8 +14,8 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWa
     private const int MaxReplacements = 20;
 
     /// <summary>
-    /// Decides what to do next with a transaction intent that is signed but not final. Returns the event to persist (if any), whether to send the newest
-    /// transaction, and the intent with its in-memory fields updated.
+    /// Decides what to do next with a transaction request (intent) that is signed but not final. Returns the event to persist, if any, and whether to send the
+    /// most recently signed transaction. Also returns a copy of the intent with its non-persisted fields updated.
     /// </summary>
     /// <param name="intent">The in-flight intent.</param>
     /// <param name="hasLowestNonce">

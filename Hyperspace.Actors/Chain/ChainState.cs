@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Chain;
 
 /// <summary>
 /// The state of this peer's transaction intents on all chains. An intent is a request to execute a transaction exactly once. Each intent gets one permanent
-/// nonce, which is persisted before the transaction is sent. This prevents a second execution, even after lost messages, duplicates or chain reorganizations.
-/// The transaction is resent until it is mined.
+/// nonce, which is persisted before the transaction is sent. The transaction is resent until it is mined. Because the nonce never changes, lost messages,
+/// duplicates and chain reorganizations cannot cause a second execution.
 /// </summary>
 internal sealed record ChainState
 {
@@ -24,13 +24,13 @@ internal sealed record ChainState
     /// <summary>All intents, keyed by ID.</summary>
     public ImmutableDictionary<string, ChainIntent> Intents { get; init; } = ImmutableDictionary<string, ChainIntent>.Empty;
 
-    /// <summary>The IDs of the intents that are not final, in submission order.</summary>
+    /// <summary>The IDs of the transaction requests that have no final result yet, in submission order.</summary>
     public ImmutableList<string> Open { get; init; } = [];
 
     /// <summary>The lowest unused nonce, keyed by chain and sender.</summary>
     public ImmutableDictionary<(ulong ChainId, string From), ulong> NextNonces { get; init; } = ImmutableDictionary<(ulong, string), ulong>.Empty;
 
-    /// <summary>Returns the intent with the specified ID, or null if there is none.</summary>
+    /// <summary>Returns the transaction request with the specified ID, or null if there is none.</summary>
     public ChainIntent? Find(string intentId) => Intents.GetValueOrDefault(intentId);
 
     /// <summary>
@@ -83,7 +83,7 @@ internal sealed record ChainState
             : (new ChainEvents.Submitted(submit.IntentId, submit.ChainId, to, data, now), null);
     }
 
-    /// <summary>Creates the query for a chain's node, or returns null if the chain has no pending intents.</summary>
+    /// <summary>Creates the query for a chain's node, or returns null if the chain has no pending transaction requests.</summary>
     public ChainQuery? CreateQuery(ulong chainId)
     {
         var open = Open.Select(id => Intents[id]).Where(i => i.TransactionRequest.ChainId == chainId).ToList();
@@ -163,11 +163,11 @@ internal sealed record ChainState
             _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType()} in the journal of blockchain transactions."),
         };
 
-    /// <summary>Records an attempt to send an intent's newest transaction, with the error if the attempt failed.</summary>
+    /// <summary>Records an attempt to send the most recently signed transaction of a request. If the attempt failed, also records the error.</summary>
     public ChainState MarkSent(string intentId, DateTimeOffset at, string? error) =>
         Find(intentId) is { IsFinal: false } ? With(intentId, i => i with { SentAt = at, Error = error }) : this;
 
-    /// <summary>Records a node error on every pending intent of a chain.</summary>
+    /// <summary>Records an error from a chain's node on every pending transaction request for that chain.</summary>
     public ChainState WithError(ulong chainId, string error) =>
         Open.Where(id => Intents[id].TransactionRequest.ChainId == chainId).Aggregate(this, (state, id) => state.With(id, i => i with { Error = error }));
 

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Declares the persistent data that chain transactions use.</summary>
+/// <summary>Declares the journal format in which blockchain transactions are persisted.</summary>
 public static class ChainStores
 {
     /// <inheritdoc cref="StoreManifest"/>

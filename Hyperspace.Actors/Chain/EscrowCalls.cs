@@ -14,7 +14,9 @@ internal static class EscrowCalls
     /// </summary>
     public const ulong CloseGraceSeconds = 15 * 60;
 
-    /// <summary>Encodes a call that opens a channel funded by the sender. The sender must have approved the deposit.</summary>
+    /// <summary>
+    /// Encodes a call that opens a channel funded by the transaction's sender. The sender must first have approved the escrow to spend the deposit.
+    /// </summary>
     public static byte[] Open(
         ReadOnlySpan<byte> payee,
         ReadOnlySpan<byte> token,
@@ -25,7 +27,7 @@ internal static class EscrowCalls
 
     /// <summary>
     /// Encodes a call that opens a channel and funds it with a signed token authorization. The authorization must be a <c>receiveWithAuthorization</c> that
-    /// pays the escrow (see <see cref="TransferAuthorization.ReceiveDigest"/>). Its nonce must be the channel ID.
+    /// pays the escrow (see <see cref="TransferAuthorization.ReceiveDigest"/>). The authorization's nonce must be the channel ID.
     /// </summary>
     public static byte[] OpenWithAuthorization(
         ReadOnlySpan<byte> payee,
@@ -51,13 +53,17 @@ internal static class EscrowCalls
             signature[32..64].ToArray()
         );
 
-    /// <summary>Encodes a call that adds to a channel's deposit and cancels any pending close request. The payer must have approved the amount.</summary>
+    /// <summary>
+    /// Encodes a call that adds to a channel's deposit and cancels any pending request to close the channel. The payer must first have approved the escrow to
+    /// spend the amount.
+    /// </summary>
     public static byte[] TopUp(ReadOnlySpan<byte> channelId, UInt128 additionalDeposit) =>
         Abi.EncodeCall("topUp(bytes32,uint256)", channelId.ToArray(), additionalDeposit);
 
     /// <summary>
-    /// Encodes a call that adds to a channel's deposit like <see cref="TopUp"/>, but funds it with a signed token authorization. The authorization must be a
-    /// <c>receiveWithAuthorization</c> from the payer to the escrow. Its nonce must be computed from the channel ID and the salt with <see cref="TopUpNonce"/>.
+    /// Encodes a call that adds to a channel's deposit like <see cref="TopUp"/>, but takes the funds from a signed token authorization. The authorization must
+    /// be a <c>receiveWithAuthorization</c> from the payer to the escrow. Use <see cref="TopUpNonce"/> to compute the authorization's nonce from the channel ID
+    /// and the salt.
     /// </summary>
     public static byte[] TopUpWithAuthorization(
         ReadOnlySpan<byte> channelId,
@@ -95,7 +101,10 @@ internal static class EscrowCalls
     /// <summary>Encodes the payer's request to close a channel. The payer can withdraw after <see cref="CloseGraceSeconds"/>.</summary>
     public static byte[] RequestClose(ReadOnlySpan<byte> channelId) => Abi.EncodeCall("requestClose(bytes32)", channelId.ToArray());
 
-    /// <summary>Encodes the payer's withdrawal of the funds that the payee did not claim during the grace period.</summary>
+    /// <summary>
+    /// Encodes the call with which the payer withdraws a channel's unclaimed funds. The call is allowed once the grace period after the payer's close request
+    /// has ended.
+    /// </summary>
     public static byte[] Withdraw(ReadOnlySpan<byte> channelId) => Abi.EncodeCall("withdraw(bytes32)", channelId.ToArray());
 
     /// <summary>Encodes a call that reads a channel's state.</summary>

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Chain;
 /// <param name="Confirmations">The default number of confirmations after which a transaction is final.</param>
 public sealed record KnownChain(string Name, ulong ChainId, ChainToken? Token, int Confirmations);
 
-/// <summary>The built-in chains. The list has no escrow addresses, because this project has not deployed an escrow. See docs/payments.md.</summary>
+/// <summary>The built-in chains. The list has no escrow addresses, because this project has not deployed an escrow contract. See docs/payments.md.</summary>
 public static class KnownChains
 {
     /// <summary>All built-in chains.</summary>

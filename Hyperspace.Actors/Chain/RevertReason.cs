@@ -29,8 +29,8 @@ internal static class RevertReason
     ).ToDictionary(name => Convert.ToHexStringLower(Abi.GetSelector(name)), name => name[..^2]);
 
     /// <summary>
-    /// Decodes revert data. Returns the message of <c>Error(string)</c>, the code of <c>Panic(uint256)</c>, the name of an escrow error, or the selector of an
-    /// unknown error.
+    /// Converts revert data to text. For <c>Error(string)</c>, returns the message, and for <c>Panic(uint256)</c>, the code. For an error of the escrow
+    /// contract, returns the error's name. For any other error, returns the selector.
     /// </summary>
     public static string Decode(ReadOnlySpan<byte> data)
     {

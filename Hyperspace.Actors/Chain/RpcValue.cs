@@ -6,8 +6,8 @@ using Hyperspace.Actors.Evm;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// Strictly parses the two value encodings of Ethereum JSON-RPC: data (<c>0x</c> and whole bytes) and quantities (hex without leading zeros, such as
-/// <c>0x0</c>).
+/// Strictly parses the two kinds of hex values in Ethereum JSON-RPC. Data is <c>0x</c> followed by whole bytes. A quantity is a hex number without leading
+/// zeros, such as <c>0x0</c>.
 /// </summary>
 internal static class RpcValue
 {

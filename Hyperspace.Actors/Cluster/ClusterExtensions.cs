@@ -21,8 +21,8 @@ internal static class ClusterExtensions
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Configures clustering and listens for the peer's other processes over mutual TLS. In the leader process, this creates the cluster, and the host finishes
-    /// starting only when the cluster is up. Any other process joins by calling <see cref="JoinGatewayAsync"/>.
+    /// Configures clustering and listens for the peer's other processes over mutual TLS. In the leader process, this method creates the cluster, and host
+    /// startup waits until the cluster is up. Any other process joins by calling <see cref="JoinGatewayAsync"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, ClusterEndpoint endpoint, PeerOptions options)
     {
@@ -41,8 +41,8 @@ internal static class ClusterExtensions
     }
 
     /// <summary>
-    /// Joins a started process to the leader's cluster. First looks up the leader's actors for <paramref name="keys"/> and adds them to the local registry.
-    /// Shards are assigned to the process as soon as it joins.
+    /// Joins this process to the leader's cluster. The process must already be started. Before joining, looks up the leader's actors that are registered under
+    /// <paramref name="keys"/>, and adds them to the local actor registry. Shards are assigned to the process as soon as it joins.
     /// </summary>
     /// <exception cref="OperationCanceledException">The actor system terminated before it joined.</exception>
     public static async Task JoinGatewayAsync(this ActorSystem system, IActorRegistry registry, params Type[] keys)

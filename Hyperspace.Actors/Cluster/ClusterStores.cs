@@ -5,7 +5,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Cluster;
 
-/// <summary>Declares the persistent data of a peer that uses a database or has several processes.</summary>
+/// <summary>Declares the files in the data directory that a peer needs when it uses a database or runs as several processes.</summary>
 public static class ClusterStores
 {
     /// <inheritdoc cref="StoreManifest"/>

@@ -1,7 +1,8 @@
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// A read-only stream that inspects bytes before returning them to the reader, so that an oversized body can be aborted. Owns <paramref name="inner"/>.
+/// A read-only stream that inspects bytes before returning them to the reader, so that reading can be aborted if a body is too large. This stream takes
+/// ownership of <paramref name="inner"/>.
 /// </summary>
 /// <param name="inner">The stream to read from.</param>
 internal abstract class CountedStream(Stream inner) : ReadOnlyStream(inner)

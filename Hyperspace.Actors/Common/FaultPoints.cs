@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Injects crashes for recovery tests by killing the process at named points in the code, as with <c>kill -9</c>. To enable this, set the
+/// Injects crashes for recovery tests by killing the process at named points in the code, as with <c>kill -9</c>. To enable fault injection, set the
 /// <c>HYPERSPACE_FAULT</c> environment variable to a file path before startup. A test can then write a point's name to that file at any time. The process dies
 /// when it next reaches that point.
 /// </summary>

@@ -1,7 +1,7 @@
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Counts in-flight calls, so that a stopping process can wait for them before it stops the services that they use. This type is thread-safe.
+/// Counts in-flight calls, so that shutdown can wait for the calls to complete before stopping the services that they depend on. This type is thread-safe.
 /// </summary>
 internal sealed class InFlightCalls
 {

@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Creates directories and files that only their owner can access. On Windows, they inherit the permissions of the parent directory.</summary>
+/// <summary>Creates directories and files that only their owner can access. On Windows, they inherit the permissions of the parent directory instead.</summary>
 public static class PrivateFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;

@@ -28,7 +28,10 @@ public sealed class ProcessStatus
         set => _address = value;
     }
 
-    /// <summary>The address on which the leader accepts connections from followers, as of the last heartbeat, or null if there is none.</summary>
+    /// <summary>
+    /// The address on which the leader accepts connections from followers, as of the last heartbeat. Null if the leader has no such address or there is no
+    /// leader.
+    /// </summary>
     public string? LeaderAddress
     {
         get => _leaderAddress;
@@ -38,7 +41,7 @@ public sealed class ProcessStatus
     /// <summary>The number of calls from other peers that this process has served since it started. Calls are counted only in a cluster.</summary>
     public long ServedCallCount => Interlocked.Read(ref _served);
 
-    /// <summary>The information needed to join the cluster that this process founded, or null if it has not founded one.</summary>
+    /// <summary>The information needed to join the cluster that this process created as the leader. Null if this process has not created a cluster.</summary>
     public GatewayEntry? Gateway
     {
         get => _gateway;
@@ -60,7 +63,8 @@ public sealed class ProcessStatus
     }
 
     /// <summary>
-    /// Whether this follower is still precompiling its code. Until it finishes, it would be slower than other followers to replace the leader.
+    /// Whether this follower process is still precompiling its code. During that time, it would take longer than the other followers to take the place of a
+    /// failed leader.
     /// </summary>
     public bool IsWarmingUp
     {

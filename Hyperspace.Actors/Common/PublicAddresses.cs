@@ -51,8 +51,8 @@ public static class PublicAddresses
     }
 
     /// <summary>
-    /// An HTTP connect callback that resolves the host and connects only to its public addresses. The host is not resolved again after the check, which
-    /// prevents DNS rebinding. Redirects also go through this callback.
+    /// An HTTP connect callback that resolves the host and connects only to its public addresses. The connection uses the same addresses that were checked,
+    /// which prevents DNS rebinding attacks. Redirects also go through this callback.
     /// </summary>
     public static ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
         ConnectAsync(context, IsPublic, cancellationToken);

@@ -1,6 +1,9 @@
 namespace Hyperspace.Actors.Common;
 
-/// <summary>The base class of read-only streams that transform or inspect bytes before returning them to the reader. Owns <paramref name="inner"/>.</summary>
+/// <summary>
+/// The base class of read-only streams that transform or inspect bytes before returning them to the reader. The stream takes ownership of
+/// <paramref name="inner"/>.
+/// </summary>
 /// <param name="inner">The stream to read from.</param>
 internal abstract class ReadOnlyStream(Stream inner) : Stream
 {

@@ -30,7 +30,9 @@ public readonly struct Reply<T>
     [MemberNotNullWhen(false, nameof(Value))]
     public bool IsRefused => Refusal is not null;
 
-    /// <summary>Whether <see cref="FromMessageOrRefuse"/> created the refusal because the actor's response had an unexpected type.</summary>
+    /// <summary>
+    /// Whether this reply is a refusal that was created because the actor's response had an unexpected type. See <see cref="FromMessageOrRefuse"/>.
+    /// </summary>
     public bool IsUnexpected { get; private init; }
 
     /// <summary>Converts a result to a successful reply.</summary>

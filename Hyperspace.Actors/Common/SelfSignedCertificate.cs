@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Creates self-signed certificates, which are trusted by pinning their bytes and not by their issuer.</summary>
+/// <summary>Creates self-signed certificates. Such a certificate is trusted because it exactly matches a pinned copy, not because of its issuer.</summary>
 public static class SelfSignedCertificate
 {
     private const int ValidYears = 100;

@@ -22,8 +22,8 @@ public sealed record ChainOptions
     public ReadOnlyMemory<byte>? Escrow { get; init; }
 
     /// <summary>
-    /// The 20-byte address of the escrow contract for the <c>sessionLegacy</c> channels of the mppx library, or null if the chain has no such contract. The
-    /// contract's EIP-712 domain is <c>Tempo Stream Channel</c>.
+    /// The 20-byte address of the escrow contract that the mppx library uses for its <c>sessionLegacy</c> payment channels. Null if the chain has no such
+    /// contract. The contract's EIP-712 domain is <c>Tempo Stream Channel</c>.
     /// </summary>
     public ReadOnlyMemory<byte>? LegacyEscrow { get; init; }
 
@@ -31,14 +31,12 @@ public sealed record ChainOptions
     public int Confirmations { get; init; } = 2;
 
     /// <summary>
-    /// The maximum fee per gas, in wei, that this peer pays regardless of the node's suggestion. If fees are higher, the transaction waits until they drop.
+    /// The highest fee per gas that this peer will pay, in wei, even if the node suggests more. While network fees are higher than this, the transaction waits.
     /// </summary>
     public ulong MaxFeePerGasWei { get; init; } = 500_000_000_000;
 }
 
-/// <summary>
-/// An ERC-20 token that supports EIP-3009 authorizations. It has 6 decimals, so its smallest unit is one millionth of the currency (a micro-unit).
-/// </summary>
+/// <summary>An ERC-20 token that supports EIP-3009 authorizations. The token has 6 decimals, so amounts are counted in millionths (micro-units).</summary>
 /// <param name="Address">The 20-byte address of the token contract.</param>
 /// <param name="Name">The token's EIP-712 domain name.</param>
 /// <param name="Version">The token's EIP-712 domain version.</param>

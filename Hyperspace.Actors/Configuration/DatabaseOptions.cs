@@ -20,15 +20,21 @@ public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
     public ulong SignedUntilMs { get; init; }
 
     /// <summary>
-    /// The journal formats that this build can read. The process refuses to become the leader if another build may have written other formats. An empty list
-    /// disables the check.
+    /// The journal formats that this build can read. The process refuses to become the leader if the database may contain any other format, written by a
+    /// different build. An empty list disables the check.
     /// </summary>
     public IReadOnlyList<string> Formats { get; init; } = [];
 
-    /// <summary>The names of the small files in the data directory that the leader copies to the database for the next leader.</summary>
+    /// <summary>
+    /// The names of the small files in the data directory that must survive a failover. The leader copies them to the database, so that the next leader can
+    /// restore them.
+    /// </summary>
     public IReadOnlyList<string> FailoverFiles { get; init; } = [];
 
-    /// <summary>The names of the folders in the data directory whose files the leader copies to the database for the next leader.</summary>
+    /// <summary>
+    /// The names of the folders in the data directory that must survive a failover. The leader copies their files to the database, so that the next leader can
+    /// restore them.
+    /// </summary>
     public IReadOnlyList<string> FailoverFolders { get; init; } = [];
 
     /// <summary>

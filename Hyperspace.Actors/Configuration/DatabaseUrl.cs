@@ -37,7 +37,7 @@ public sealed class DatabaseUrl
     /// <summary>The libpq <c>sslmode</c> value, or null to use TLS if the server supports it.</summary>
     public string? SslMode { get; private init; }
 
-    /// <summary>The path to the certificate of the authority that signed the server's certificate, or null to use the system's trust store.</summary>
+    /// <summary>The path to the CA certificate that is used to verify the database server, or null to use the system's trust store.</summary>
     public string? SslRootCertificate { get; private init; }
 
     internal string? Password { get; }

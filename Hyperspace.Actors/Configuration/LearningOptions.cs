@@ -62,7 +62,9 @@ public sealed record ModelEndpoint(ModelWire Api, Uri Url, string Model, string?
 /// <summary>Limits on the runs that a peer stores on disk. Local runs have separate limits, so runs from other peers never evict them.</summary>
 public sealed record ExperienceLimits
 {
-    /// <summary>The maximum number of runs from other peers across all task types. Eviction starts with the task types that have the most runs.</summary>
+    /// <summary>
+    /// The maximum total number of stored runs from other peers, counting all task types. Eviction starts with the task types that have the most runs.
+    /// </summary>
     public int MaxRecords { get; init; } = 1_000_000;
 
     /// <summary>The maximum number of runs per task type. The limit applies separately to local runs and to the runs of all other peers combined.</summary>
@@ -77,7 +79,9 @@ public sealed record ExperienceLimits
     /// </summary>
     public long MaxBytesPerTaskType { get; init; } = 256L << 20;
 
-    /// <summary>The maximum number of bytes used to store the full content of large runs from other peers, across all task types.</summary>
+    /// <summary>
+    /// The maximum disk space, in bytes, for the full (untruncated) versions of other peers' large runs. The limit applies to all task types combined.
+    /// </summary>
     public long MaxBodyBytes { get; init; } = 1L << 30;
 }
 
@@ -90,7 +94,9 @@ public sealed record LearningOptions
     /// <summary>The model that plans tasks on request, or null if callers must supply the plan.</summary>
     public ModelEndpoint? Planner { get; init; }
 
-    /// <summary>The model that embeds queries, capabilities and notes, or null to match only by words and character n-grams.</summary>
+    /// <summary>
+    /// The model that computes embeddings for searching tools, other capabilities and notes. If null, searches match only words and character n-grams.
+    /// </summary>
     public IEmbeddingModel? Embedder { get; init; }
 
     /// <summary>
@@ -99,11 +105,13 @@ public sealed record LearningOptions
     /// </summary>
     public int MaxRecordsPerAuthorPerMinute { get; init; } = 120;
 
-    /// <summary>The average interval between syncs with a random neighbor, for each task type that this peer follows.</summary>
+    /// <summary>
+    /// The average interval at which this peer syncs a task type's records with a random neighbor. Each task type that this peer follows is synced separately.
+    /// </summary>
     public TimeSpan SyncInterval { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// The approximate amount of memory, in bytes, that all task types in a process may use together. When the limit is exceeded, the least recently used task
+    /// The approximate memory limit, in bytes, for the learning data of all task types in a process. When the limit is exceeded, the least recently used task
     /// type is unloaded until it is needed again. The most recently used task type stays loaded even if it alone exceeds the limit.
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = 128L << 20;
@@ -111,6 +119,8 @@ public sealed record LearningOptions
     /// <summary>The limits on stored runs.</summary>
     public ExperienceLimits Experience { get; init; } = new();
 
-    /// <summary>The number of independent peers that must report the same results as an unknown peer before the unknown peer is trusted.</summary>
+    /// <summary>
+    /// The number of independent confirmations that an unknown peer needs before it is trusted. A confirmation is another peer that reports the same results.
+    /// </summary>
     public int Confirmations { get; init; } = 2;
 }

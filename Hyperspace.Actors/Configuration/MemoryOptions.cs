@@ -3,16 +3,21 @@ namespace Hyperspace.Actors.Configuration;
 /// <summary>Options for this peer's part in the distributed memory, which stores agents' notes across the network.</summary>
 public sealed record MemoryOptions
 {
-    /// <summary>Whether this peer stores partitions of the distributed memory for the network. A peer with the light profile never does.</summary>
+    /// <summary>
+    /// Whether this peer stores a share of the network's notes, as part of the distributed memory. This option has no effect in the light profile, which never
+    /// stores them.
+    /// </summary>
     public bool IsReplicaPeer { get; init; } = true;
 
     /// <summary>
-    /// The maximum time that a peer storing memory partitions may be offline before another peer replaces it. If the value is too short, partitions move every
-    /// time a laptop sleeps.
+    /// The maximum time that a peer may be offline before its partitions of the distributed memory are reassigned to other peers. If the value is too short,
+    /// partitions move every time a laptop sleeps.
     /// </summary>
     public TimeSpan MaxAbsence { get; init; } = TimeSpan.FromMinutes(15);
 
-    /// <summary>The free storage quota per author, in bytes. Authors can pay for more. The default holds about 60,000 notes.</summary>
+    /// <summary>
+    /// The number of bytes of notes that each author can store on this peer free of charge. Authors can pay for more. The default holds about 60,000 notes.
+    /// </summary>
     public long FreeBytesPerAuthor { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>The maximum number of bytes that this peer stores for all authors combined.</summary>

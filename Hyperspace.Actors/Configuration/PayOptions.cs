@@ -12,15 +12,18 @@ public sealed record PayOptions
     public Uri? PublicUrl { get; init; }
 
     /// <summary>
-    /// The maximum total of one payer's payment authorizations that are not yet settled on chain, in millionths of the currency. A single authorization may
-    /// exceed this limit.
+    /// The maximum total amount that one payer can have authorized but not yet settled on chain, in millionths of the currency. A single payment authorization
+    /// is allowed to exceed this limit by itself.
     /// </summary>
     public ulong MaxUnsettledMicro { get; init; } = 1_000_000;
 
-    /// <summary>The unsettled total at which a payer's payment authorizations are settled on chain, in millionths of the currency.</summary>
+    /// <summary>
+    /// The threshold for settling a payer's payment authorizations on chain, in millionths of the currency. Settlement starts when the payer's unsettled total
+    /// reaches this amount.
+    /// </summary>
     public ulong SettleAtMicro { get; init; } = 250_000;
 
-    /// <summary>The age at which an authorization is settled regardless of its amount.</summary>
+    /// <summary>The age at which a payment authorization is settled on chain, regardless of its amount.</summary>
     public TimeSpan SettleAfter { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
@@ -32,7 +35,7 @@ public sealed record PayOptions
     public TimeSpan MinValidity { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// The rate limit per client address, in requests per second. Bursts of up to ten times this number are allowed. Excess requests receive HTTP 429.
+    /// The rate limit per client IP address, in requests per second. Bursts of up to ten times this number are allowed. Excess requests receive HTTP 429.
     /// </summary>
     public int RequestsPerSecond { get; init; } = 200;
 }

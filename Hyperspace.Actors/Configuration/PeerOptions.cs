@@ -28,7 +28,10 @@ public sealed record PeerOptions
     /// <summary>The directory that contains the keys, the journals and the API token.</summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>The endpoint on which the owner's other actor systems reach this peer over Akka.Remote, or null to disable remote access.</summary>
+    /// <summary>
+    /// The Akka.Remote endpoint through which other actor systems can reach this peer, or null to disable remote access. It is intended for applications run by
+    /// the peer's owner.
+    /// </summary>
     public ClusterEndpoint? Remote { get; init; }
 
     /// <summary>The database that stores the journals, or null to store them in files in the data directory.</summary>
@@ -71,25 +74,29 @@ public sealed record PeerOptions
     public string AgentVersion { get; init; } = "hyperspace/0.1.0";
 
     /// <summary>
-    /// The maximum credit that this peer gives a payer, in micro-USDC. This is the largest channel deposit that it accepts without funds in escrow.
+    /// The maximum credit that this peer extends to a payer, in micro-USDC. A payer can open a channel with a deposit up to this amount without putting any
+    /// funds in escrow.
     /// </summary>
     public ulong MaxCreditMicro { get; init; } = 10_000_000;
 
     /// <summary>Whether to refund the price of a call when the tool fails, subject to per-payer limits.</summary>
     public bool RefundsFailedCalls { get; init; } = true;
 
-    /// <summary>The deposit that this peer declares when it opens a channel, in micro-USDC. The deposit is capped at the payee's credit limit.</summary>
+    /// <summary>
+    /// The deposit that this peer declares when it opens a payment channel, in micro-USDC. The deposit is reduced if it exceeds the credit that the payee is
+    /// willing to extend.
+    /// </summary>
     public ulong ChannelDepositMicro { get; init; } = 5_000_000;
 
     /// <summary>
-    /// The length of a settlement round, in whole seconds. Rounds start at multiples of this period since the Unix epoch. Peers with the same period therefore
-    /// have matching rounds and can compare them.
+    /// The length of each round of payment settlement, in whole seconds. Rounds start at multiples of this period since the Unix epoch. Peers that use the same
+    /// period therefore start their rounds at the same times and can compare the results.
     /// </summary>
     public TimeSpan SettlementPeriod { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The maximum number of in-flight vouchers on each channel on which this peer is the payer. This limits the loss to a dishonest payee to the price of that
-    /// many calls. With a value of 1, the calls on a channel run one at a time.
+    /// The maximum number of vouchers that can be in flight on each of this peer's outgoing payment channels. A dishonest payee can therefore take payment for
+    /// at most this many calls without serving them. With a value of 1, the calls on a channel run one at a time.
     /// </summary>
     public int VoucherWindow { get; init; } = 64;
 
@@ -103,7 +110,8 @@ public sealed record PeerOptions
     public StripeOptions? Stripe { get; init; }
 
     /// <summary>
-    /// The unsettled amount at which this peer claims the payments that it has received on an on-chain channel, in millionths of the currency.
+    /// The threshold for claiming the payments received on an on-chain channel, in millionths of the currency. This peer submits a claim when the channel's
+    /// unsettled total reaches this amount.
     /// </summary>
     public ulong SettleChannelAtMicro { get; init; } = 1_000_000;
 

@@ -1,18 +1,18 @@
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The keys of the <c>ActorRegistry</c>. One feature finds another feature's actor by key and sends it messages defined in Hyperspace.Contracts. Features
-/// therefore do not depend on each other's actor classes.
+/// The keys under which actors are stored in the <c>ActorRegistry</c>. Features look up each other's actors by key and communicate with messages defined in
+/// Hyperspace.Contracts. Features therefore do not depend on each other's actor classes.
 /// </summary>
 public static class ActorKeys
 {
-    /// <summary>The region of session entities (<c>SessionCommands</c>).</summary>
+    /// <summary>The key of the shard region that hosts the sessions (<c>SessionCommands</c>).</summary>
     public sealed class Sessions;
 
-    /// <summary>The region of channels on which this peer is the payer (<c>PayerChannelCommands</c>).</summary>
+    /// <summary>The key of the shard region that hosts the channels on which this peer is the payer (<c>PayerChannelCommands</c>).</summary>
     public sealed class PayerChannels;
 
-    /// <summary>The region of channels on which this peer is the payee (<c>PayeeChannelCommands</c>).</summary>
+    /// <summary>The key of the shard region that hosts the channels on which this peer is the payee (<c>PayeeChannelCommands</c>).</summary>
     public sealed class PayeeChannels;
 
     /// <summary>The actor that reports the totals of all channels (<c>GetChannelTotals</c>).</summary>
@@ -21,10 +21,14 @@ public static class ActorKeys
     /// <summary>The actor that handles transactions on the configured chains (<c>ChainCommands</c>).</summary>
     public sealed class Chain;
 
-    /// <summary>The actor that claims the money owed to this peer on on-chain channels before the deadline for each claim. It accepts no commands.</summary>
+    /// <summary>
+    /// The actor that watches on-chain payment channels and claims the money owed to this peer before the deadline passes. It accepts no commands.
+    /// </summary>
     public sealed class ChannelWatch;
 
-    /// <summary>The actor that transfers channels to other chains (<c>TransferCommands</c>).</summary>
+    /// <summary>
+    /// The actor that moves a payment channel to another chain, by closing the channel and opening a new one there (<c>TransferCommands</c>).
+    /// </summary>
     public sealed class Transfers;
 
     /// <summary>The double-entry ledger (<c>LedgerCommands</c>).</summary>
@@ -51,7 +55,7 @@ public static class ActorKeys
     /// <summary>The actor that stores and searches local notes and notes in the network (<c>MemoryCommands</c>).</summary>
     public sealed class Memory;
 
-    /// <summary>The actor that stores this peer's replicas of the network's notes (<c>MemoryCommands.Grant</c>).</summary>
+    /// <summary>The actor that stores this peer's share of the notes in the distributed memory (<c>MemoryCommands.Grant</c>).</summary>
     public sealed class MemoryHolder;
 
     /// <summary>The actor that runs and lists tasks (<c>TaskCommands</c>).</summary>

@@ -4,8 +4,9 @@ using Akka.Cluster.Sharding;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The single-process equivalent of a shard region. An entity starts when the first message for its id arrives. When an entity sends <see cref="Passivate"/>,
-/// the region sends it the requested stop message. Messages that arrive while the entity is stopping are buffered and delivered after it starts again.
+/// The single-process equivalent of a shard region. An entity starts when the first message for its id arrives. To stop, an entity sends
+/// <see cref="Passivate"/>, and the region responds with the stop message that the entity specified. Messages that arrive while the entity is stopping are
+/// buffered and delivered after the entity starts again.
 /// </summary>
 internal sealed class EntityRegion(Func<string, Props> entityProps, Func<object, string?> getEntityId) : UntypedActor
 {
@@ -20,7 +21,9 @@ internal sealed class EntityRegion(Func<string, Props> entityProps, Func<object,
     private IActorRef? _stopAllSender;
     private int _bufferedCount;
 
-    /// <summary>Stops all entities, as in a shard handoff. The region replies with <see cref="Akka.Done"/> when they have stopped.</summary>
+    /// <summary>
+    /// A message that tells the region to stop all entities, as in a shard handoff. The region replies with <see cref="Akka.Done"/> when they have stopped.
+    /// </summary>
     public sealed record StopAll;
 
     protected override void OnReceive(object message)

@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Engine;
 internal sealed record StoppedByJournal(IActorRef Actor, object Reply);
 
 /// <summary>
-/// Handles actors that stopped because their journal failed, and replies to the messages that they did not process. Stopped entities are restarted with
-/// backoff. Waiting for their next message is not enough, because they may have background work to do.
+/// Handles actors that stopped because their journal failed, and replies to the messages that they did not process. A stopped entity is restarted with backoff,
+/// even if no new message arrives for it. This is because the entity may have background work to do.
 /// </summary>
 internal sealed class JournalFailureActor : HandlerActor, IWithTimers
 {
@@ -71,8 +71,8 @@ internal sealed class JournalFailureActor : HandlerActor, IWithTimers
         };
 
     /// <summary>
-    /// Replies to a message that could not be delivered because its recipient stopped after a journal failure. Such a message was either left in the
-    /// recipient's mailbox or arrived before the recipient's parent noticed the stop.
+    /// Replies to a message that could not be delivered because its recipient stopped after a journal failure. The message may have been in the recipient's
+    /// mailbox at the time. It may also have arrived later, before the parent actor noticed that the recipient had stopped.
     /// </summary>
     private void ReplyToDeadLetter(DeadLetter letter)
     {

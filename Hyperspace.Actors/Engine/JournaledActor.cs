@@ -43,7 +43,9 @@ internal abstract class JournaledActor : PersistentActor
 
     public override Recovery Recovery { get; }
 
-    /// <summary>Whether events are retained after a snapshot covers them. Return false only if the events are used for nothing but recovery.</summary>
+    /// <summary>
+    /// Whether events stay in the journal after a snapshot that includes them is saved. Return false only if the events are needed solely for recovery.
+    /// </summary>
     protected virtual bool RetainsEvents => true;
 
     /// <summary>The reply sent to a caller whose write failed, usually a <see cref="Refusal"/>.</summary>
@@ -85,7 +87,7 @@ internal abstract class JournaledActor : PersistentActor
     }
 
     /// <summary>
-    /// Saves a snapshot at a fixed interval, which <paramref name="events"/> specifies as a number of events. Call this method after applying each event.
+    /// Saves a snapshot periodically. <paramref name="events"/> is the number of events between snapshots. Call this method after applying each event.
     /// </summary>
     protected void SaveSnapshotEvery(long events, Func<object> snapshot)
     {

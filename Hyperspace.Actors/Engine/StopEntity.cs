@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Engine;
 
 /// <summary>
 /// The message that tells an entity to stop. It is sent when the entity's region or shard shuts down, or in response to <see cref="Passivate"/>. Every entity
-/// handles it by calling <c>Context.Stop(Self)</c>. Because it is a regular message, it is processed only after in-flight journal writes complete.
+/// handles the message by calling <c>Context.Stop(Self)</c>. Because this is a regular message, in-flight journal writes complete before the entity stops.
 /// </summary>
 public sealed class StopEntity
 {

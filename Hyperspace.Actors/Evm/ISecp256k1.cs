@@ -6,7 +6,7 @@ internal interface ISecp256k1
     /// <summary>The name of the implementation, as reported by <c>node.info</c>.</summary>
     string Name { get; }
 
-    /// <summary>Returns whether the bytes are a valid private key: a 32-byte integer from 1 to n − 1.</summary>
+    /// <summary>Returns whether the bytes are a valid private key: a 32-byte integer from 1 to n − 1, where n is the curve order.</summary>
     bool IsPrivateKey(ReadOnlySpan<byte> privateKey);
 
     /// <summary>
@@ -16,7 +16,8 @@ internal interface ISecp256k1
     byte[] GetAddress(ReadOnlySpan<byte> privateKey);
 
     /// <summary>
-    /// Signs a 32-byte digest deterministically (RFC 6979 with SHA-256). Returns 65 bytes, <c>r ‖ s ‖ v</c>, with a low s and a v of 27 or 28.
+    /// Signs a 32-byte digest deterministically (RFC 6979 with SHA-256). Returns the 65-byte signature <c>r ‖ s ‖ v</c>. The value s is in the lower half of
+    /// its range, and v is 27 or 28.
     /// </summary>
     byte[] Sign(ReadOnlySpan<byte> privateKey, ReadOnlySpan<byte> digest);
 

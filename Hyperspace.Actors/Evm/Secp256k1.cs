@@ -40,7 +40,7 @@ internal static class Secp256k1
                         + $"Available: {string.Join(" and ", Available.Select(l => l.Name))}."
                 );
 
-    /// <summary>Writes the address of an uncompressed public key (65 bytes, with prefix 4).</summary>
+    /// <summary>Writes the Ethereum address of an uncompressed public key. The key is 65 bytes long and starts with the byte 0x04.</summary>
     public static void WriteAddress(ReadOnlySpan<byte> point, Span<byte> address)
     {
         Span<byte> hash = stackalloc byte[Keccak256.Size];

@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// Validates that a signature is canonical, which prevents signature malleability. A canonical signature is the 65 bytes <c>r ‖ s ‖ v</c>. With n as the curve
-/// order, r must be from 1 to n − 1, and s from 1 to n/2 (EIP-2). The value of v must be 27 or 28. Both secp256k1 implementations apply these rules before
-/// recovering a signer.
+/// Validates that a signature is canonical, which prevents signature malleability. A canonical signature is the 65 bytes <c>r ‖ s ‖ v</c>. Both r and s must be
+/// positive. The value r must be less than the curve order, and s must be at most half the curve order (EIP-2). The value v must be 27 or 28. Both secp256k1
+/// implementations apply these rules before recovering a signer.
 /// </summary>
 internal static class SignatureRules
 {
@@ -91,7 +91,7 @@ internal static class SignatureRules
         && IsScalar(signature[ScalarSize..(2 * ScalarSize)])
         && signature[ScalarSize..(2 * ScalarSize)].SequenceCompareTo(HalfOrder) <= 0;
 
-    /// <summary>Returns whether the bytes are a 32-byte integer from 1 to n − 1.</summary>
+    /// <summary>Returns whether the bytes are a 32-byte integer from 1 to n − 1, where n is the curve order.</summary>
     public static bool IsScalar(ReadOnlySpan<byte> bytes) =>
         bytes.Length == ScalarSize && bytes.ContainsAnyExcept((byte)0) && bytes.SequenceCompareTo(Order) < 0;
 }

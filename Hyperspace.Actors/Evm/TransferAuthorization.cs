@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// A token transfer that the owner signs off chain and that any account can submit: EIP-3009's <c>TransferWithAuthorization(address from,address to,uint256
-/// value,uint256 validAfter,uint256 validBefore,bytes32 nonce)</c>.
+/// A token transfer that the token owner signs off chain and that any account can submit. It corresponds to this EIP-3009 type:
+/// <c>TransferWithAuthorization(address from,address to,uint256 value,uint256 validAfter,uint256 validBefore,bytes32 nonce)</c>.
 /// </summary>
 /// <param name="From">The 20-byte address of the token owner.</param>
 /// <param name="To">The 20-byte address of the recipient.</param>
@@ -34,8 +34,8 @@ internal sealed record TransferAuthorization(
     public byte[] Digest(TokenDomain token) => Digest(token, TransferTypeHash);
 
     /// <summary>
-    /// Computes the digest to sign for EIP-3009's <c>receiveWithAuthorization</c>. Only the recipient (<see cref="To"/>) can submit that kind of authorization.
-    /// It is used to fund channels.
+    /// Computes the digest to sign for EIP-3009's <c>receiveWithAuthorization</c>, which is used to fund payment channels. Only the recipient
+    /// (<see cref="To"/>) can submit that kind of authorization.
     /// </summary>
     public byte[] ReceiveDigest(TokenDomain token) => Digest(token, ReceiveTypeHash);
 

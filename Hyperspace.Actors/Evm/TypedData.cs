@@ -31,7 +31,8 @@ internal sealed class TypedData
         Keccak256.Hash([0x19, 0x01, .. domainSeparator, .. HashStruct(primaryType, message)]);
 
     /// <summary>
-    /// Writes the EIP-712 digest of a struct that is already encoded as its type hash followed by its 32-byte fields. This method does not allocate.
+    /// Writes the EIP-712 digest of an already encoded struct. The encoding must consist of the type hash followed by the 32-byte fields. This method does not
+    /// allocate.
     /// </summary>
     public static void WriteDigest(ReadOnlySpan<byte> domainSeparator, ReadOnlySpan<byte> encodedStruct, Span<byte> digest)
     {
@@ -82,7 +83,8 @@ internal sealed class TypedData
     }
 
     /// <summary>
-    /// Computes the EIP-712 encodeType: the struct's signature, followed by the signatures of the structs that it references, sorted by name.
+    /// Computes the EIP-712 <c>encodeType</c> string of a struct. The string starts with the struct's own signature. The signatures of all referenced structs
+    /// follow, sorted by name.
     /// </summary>
     public string EncodeType(string type)
     {

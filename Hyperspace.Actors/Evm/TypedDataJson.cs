@@ -23,7 +23,7 @@ internal static class TypedDataJson
         new("salt", "bytes32"),
     ];
 
-    /// <summary>Computes the digest of <c>{domain, domainTypes?, types, primaryType, message}</c>.</summary>
+    /// <summary>Computes the EIP-712 digest of a JSON object of the form <c>{domain, domainTypes?, types, primaryType, message}</c>.</summary>
     public static byte[] Digest(JsonElement data)
     {
         var types = new Dictionary<string, IReadOnlyList<TypedDataField>>(StringComparer.Ordinal);

@@ -3,8 +3,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// The rules that restrict every session in addition to its budget: an allow list, a deny list, a rate limit and loop detection. Each list entry is a complete
-/// operation name, or a prefix followed by <c>*</c>.
+/// The rules that restrict every session in addition to its budget: an allow list, a deny list, a rate limit and loop detection. An entry in either list is a
+/// complete operation name, or a prefix followed by <c>*</c>.
 /// </summary>
 public sealed record GuardPolicy
 {

@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// The redaction rules for secrets that are identified by a preceding name. Examples: <c>password: x</c>, <c>"api_key": "x"</c> at any depth of escaping,
-/// <c>DB_PASSWORD_PROD=x</c>, <c>--private-key x</c>, <c>["--token", "x"]</c> and <c>-u name:x</c>.
+/// The redaction rules for secrets that can be recognized by the name that precedes them. Examples include <c>password: x</c>, <c>DB_PASSWORD_PROD=x</c>,
+/// <c>--private-key x</c>, <c>["--token", "x"]</c> and <c>-u name:x</c>. JSON such as <c>"api_key": "x"</c> is recognized even if it has been escaped several
+/// times.
 /// </summary>
 internal static class NamedSecretRedaction
 {
@@ -145,8 +146,8 @@ internal static class NamedSecretRedaction
     private static readonly Regex Login = new(@"-(?:u|-user|-proxy-user)(?:(?<quote>\\*[""'`])\s*,?\s*|=|[ \t]+)", Linear);
 
     /// <summary>
-    /// All rules for secrets that follow a name. Each rule has a label for the redaction placeholder and a pattern that matches the text before the value. A
-    /// predicate then confirms that the value is a secret.
+    /// All redaction rules for secrets that are preceded by a name, such as <c>password: x</c>. Each rule has a pattern that finds the name, and a predicate
+    /// that confirms that the following value is a secret. Each rule also has a label, which appears in the text that replaces the secret.
     /// </summary>
     public static IReadOnlyList<NamedSecretRule> All { get; } =
     [new("secret", Field, IsField), new("secret", Option, IsOption), new("credentials", Login, IsLogin)];
@@ -197,7 +198,8 @@ internal static class NamedSecretRedaction
     }
 
     /// <summary>
-    /// Returns whether a named value is the secret itself. Returns false if the name refers to metadata about a secret, such as its length or location.
+    /// Returns whether the value that follows a name is an actual secret. Returns false if the name refers to metadata about a secret, such as its length or
+    /// location.
     /// </summary>
     private static bool IsSecretValue(Match match, NamedValue value)
     {

@@ -42,9 +42,9 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     private int FindEnd(string text, int limit) => Quote is { } quote ? FindQuotedEnd(text, Start, limit, quote, Escapes) : FindUnquotedEnd(text, Start, limit);
 
     /// <summary>
-    /// Finds the end of a quoted value, which may be nested inside another string. Normally the value ends at a quote preceded by as many backslashes as the
-    /// opening quote. It also ends at the end of the line, or at a quote with fewer backslashes, which closes the enclosing string. An escaped quote inside the
-    /// value has <paramref name="escapes"/> + 1 more backslashes than the opening quote.
+    /// Finds the end of a quoted value. The value may be nested inside another string, in which case its quotes are escaped. <paramref name="escapes"/> is the
+    /// number of backslashes before the opening quote, and the closing quote must have the same number. A quote with additional escaping is part of the value.
+    /// A quote with fewer backslashes closes the enclosing string, and therefore also ends the value. The value never extends past the end of the line.
     /// </summary>
     private static int FindQuotedEnd(string text, int start, int limit, char quote, int escapes)
     {
@@ -73,8 +73,8 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     }
 
     /// <summary>
-    /// Finds the end of an unquoted value. The value ends at the first whitespace, quote or backslash. It also ends at punctuation such as a comma, unless more
-    /// of the value follows.
+    /// Finds the end of an unquoted value. The value ends at the first whitespace, quote or backslash. It also ends at punctuation such as a comma, unless the
+    /// punctuation is in the middle of the value, as in <c>a,b</c>.
     /// </summary>
     private static int FindUnquotedEnd(string text, int start, int limit)
     {
@@ -95,8 +95,8 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     }
 
     /// <summary>
-    /// Returns whether a value ends at index <paramref name="i"/>. This is the case at the end of the text, a line or a word, and where the next name-value
-    /// pair begins.
+    /// Returns whether a value ends at index <paramref name="i"/>. A value ends at the end of the text, at whitespace or a delimiter, or where the next
+    /// name-value pair begins.
     /// </summary>
     private static bool EndsAt(string text, int i)
     {

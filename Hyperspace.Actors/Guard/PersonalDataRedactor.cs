@@ -3,9 +3,9 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// Redacts secrets like <see cref="Redaction"/>, and also details that reveal where the text came from. These details are file paths, repositories, and the
-/// personal and project names that occur in the user's folder paths, repository URLs and accounts. Use this type only for text that was not written to be
-/// shared. Do not use it for runs that an agent records deliberately, because those runs need their paths.
+/// Redacts secrets like <see cref="Redaction"/>, and also redacts details that reveal where the text came from. These details are file paths, repositories, and
+/// the names of people and projects. The names are taken from the user's folder paths, repository URLs and accounts. Use this type only for text that was not
+/// written to be shared. Do not use it for runs that an agent records deliberately, because the file paths in those runs must be preserved.
 /// </summary>
 public sealed partial class PersonalDataRedactor
 {
@@ -98,7 +98,9 @@ public sealed partial class PersonalDataRedactor
 
     private readonly Regex? _names;
 
-    /// <summary>Creates a redactor for the names that occur in the given locations.</summary>
+    /// <summary>
+    /// Creates a redactor that hides the names of people and projects that appear in the given locations, such as folder paths and repository URLs.
+    /// </summary>
     /// <param name="locations">Folders, repository URLs and account names. Only the first 128 names found in them are used.</param>
     public PersonalDataRedactor(IEnumerable<string> locations)
     {

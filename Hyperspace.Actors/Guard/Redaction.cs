@@ -11,8 +11,8 @@ internal sealed record RedactedText(string Text, IReadOnlyDictionary<string, int
 /// <summary>
 /// Redacts data that must not leave the peer. This includes credentials, keys, tokens, cookies, seed phrases, payment card numbers and IBANs. It also includes
 /// phone numbers, email addresses, private network addresses, and user names in paths. Redaction is idempotent, runs in linear time and has no side effects.
-/// Public addresses and hashes are preserved, because runs depend on them. A hexadecimal key looks like a hash, so it is redacted only if the name before it
-/// marks it as a secret.
+/// Public addresses and hashes are preserved, because recorded runs need them. A hexadecimal key cannot be distinguished from a hash, so it is redacted only if
+/// it follows a name that indicates a secret.
 /// </summary>
 public static class Redaction
 {

@@ -11,7 +11,7 @@ internal static class RedactionPatterns
         "(?:api[_-]?key|(?:access_|auth_|id_|refresh_)?token|sig|signature|auth|password|passwd|pwd|secret|client_secret|session(?:id)?|sid|jwt|"
         + "x-amz-(?:signature|credential|security-token)|x-goog-(?:signature|credential))";
 
-    /// <summary>The rules for credentials that are recognized by their format or by a header name.</summary>
+    /// <summary>The redaction rules that recognize credentials by their format or by the name of the header that contains them.</summary>
     public static IReadOnlyList<RedactionPattern> Credentials { get; } =
     [
         CreateRule("private-key", @"-----BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY(?: BLOCK)?-----|$)"),

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// The counters that one session uses for rate limiting and loop detection. They depend only on the session's events. Replaying the journal therefore produces
-/// the same state even if the configured limits have changed.
+/// The counters that one session uses for rate limiting and loop detection. The counters are computed from the session's events alone, without reference to the
+/// configured limits. Replaying the journal therefore produces the same state even if the limits have changed.
 /// </summary>
 /// <param name="WindowStart">The start of the current one-second window.</param>
 /// <param name="WindowCount">The number of operations started in the current window.</param>
@@ -21,7 +21,7 @@ internal sealed record SessionRateLimitState(DateTimeOffset WindowStart, int Win
     /// <summary>The initial state, with no recorded operations.</summary>
     public static SessionRateLimitState Empty { get; } = new(DateTimeOffset.UnixEpoch, 0, null, 0);
 
-    /// <summary>Returns the number of operations started in the window that contains <paramref name="now"/>.</summary>
+    /// <summary>Returns the number of operations started in the rate-limit window that contains <paramref name="now"/>.</summary>
     public int GetOperationCount(DateTimeOffset now) => IsInWindow(now) ? WindowCount : 0;
 
     /// <summary>Returns the number of consecutive failures of an operation with the given input.</summary>

@@ -6,6 +6,9 @@ public interface IWallet
     /// <summary>The wallet's 20-byte address.</summary>
     ReadOnlyMemory<byte> Address { get; }
 
-    /// <summary>Signs a 32-byte digest and returns the 65-byte signature <c>r ‖ s ‖ v</c> (RFC 6979, low s, v 27 or 28).</summary>
+    /// <summary>
+    /// Signs a 32-byte digest deterministically (RFC 6979) and returns the 65-byte signature <c>r ‖ s ‖ v</c>. The value s is in the lower half of its range,
+    /// and v is 27 or 28.
+    /// </summary>
     byte[] SignDigest(ReadOnlySpan<byte> digest);
 }

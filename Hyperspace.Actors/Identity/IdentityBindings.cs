@@ -7,15 +7,15 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>A link between a peer ID and a wallet address, with the signatures of both keys verified.</summary>
+/// <summary>Proof that a peer ID and a wallet address belong together. Both keys have signed the proof, and both signatures have been verified.</summary>
 /// <param name="Peer">The ID of the bound peer.</param>
 /// <param name="Address">The wallet's 20-byte address.</param>
 /// <param name="IssuedMs">The creation time, in Unix milliseconds according to the creator's clock.</param>
 public sealed record VerifiedBinding(PeerId Peer, ReadOnlyMemory<byte> Address, ulong IssuedMs);
 
 /// <summary>
-/// Creates and verifies identity bindings, which link a peer ID to a wallet address and are signed by both keys (docs/protocol.md, "Identity binding"). The
-/// wallet signs EIP-712 typed data, so an external wallet could also produce the signature.
+/// Creates and verifies identity bindings (docs/protocol.md, "Identity binding"). A binding links a peer ID to a wallet address, and is signed by both the
+/// peer's key and the wallet's key. The wallet signs EIP-712 typed data, so an external wallet could also produce the signature.
 /// </summary>
 public static class IdentityBindings
 {

@@ -45,8 +45,8 @@ public static partial class IdentityStore
         );
 
     /// <summary>
-    /// Loads the identity and creates any missing files. Each file is created atomically, and if two processes start concurrently, both use the files that were
-    /// written first. A new directory gets mode 0700, and an existing directory keeps its mode. Key files that other users can access are rejected.
+    /// Loads the identity and creates any missing files. Each file is created atomically. If two processes start concurrently, both use the files that were
+    /// written first. A new directory gets mode 0700, and an existing directory keeps its mode. A key file is rejected if other users can access it.
     /// </summary>
     /// <exception cref="IdentityStoreException">A file is corrupt, is accessible to other users, or does not match the other files.</exception>
     public static PeerIdentity LoadOrCreate(string dataDirectory, TimeProvider time)
@@ -160,7 +160,8 @@ public static partial class IdentityStore
     }
 
     /// <summary>
-    /// Creates a file atomically: writes a temporary file, flushes it to disk, and moves it into place unless another process created the file first.
+    /// Creates a file atomically. The content is written to a temporary file and flushed to disk. The temporary file is then moved into place, unless another
+    /// process has created the target file first.
     /// </summary>
     private static void WriteNew(string path, byte[] content)
     {

@@ -3,15 +3,15 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>The result of checking an envelope against a <see cref="ReplayWindow"/>.</summary>
+/// <summary>The result of checking whether a signed message (envelope) has been received before. See <see cref="ReplayWindow"/>.</summary>
 public enum ReplayVerdict
 {
-    /// <summary>The envelope has not been seen before and is the latest of its type from its author.</summary>
+    /// <summary>The signed message is new, and no later message of the same type has been seen from its author.</summary>
     Newest,
 
     /// <summary>
-    /// The envelope has not been seen before, but its author has signed a newer envelope of the same type. If newer records of this type replace older ones,
-    /// the envelope is stale. Otherwise it is still valid.
+    /// The signed message is new, but a later message of the same type has already been seen from its author. For types in which each message replaces the
+    /// previous one, this message is stale. For other types, it is still valid.
     /// </summary>
     Late,
 
@@ -20,10 +20,9 @@ public enum ReplayVerdict
 }
 
 /// <summary>
-/// Detects signed messages (envelopes) that are received more than once. The window tracks the IDs of the most recent envelopes, up to
-/// <paramref name="capacity"/>. It also tracks the latest timestamp for each combination of author and record type, in an LRU cache of the same size. A
-/// replayed envelope whose ID is no longer tracked can still be reported as <see cref="ReplayVerdict.Late"/> because of its timestamp. This type is immutable
-/// and does no I/O.
+/// Detects signed messages (envelopes) that are received more than once. The window remembers the IDs of the most recent envelopes, up to
+/// <paramref name="capacity"/>. An LRU cache of the same size also holds the latest timestamp of each author for each record type. When an envelope is too old
+/// for its ID to be remembered, its timestamp can still identify it as <see cref="ReplayVerdict.Late"/>. This type is immutable and does no I/O.
 /// </summary>
 public sealed class ReplayWindow(int capacity)
 {
@@ -43,7 +42,7 @@ public sealed class ReplayWindow(int capacity)
     /// <summary>The number of tracked envelope IDs.</summary>
     public int Count => Ids.Count;
 
-    /// <summary>Checks an envelope and returns the updated window and the verdict.</summary>
+    /// <summary>Checks whether a signed message has been seen before. Returns the updated window and the result of the check.</summary>
     public (ReplayWindow Next, ReplayVerdict Verdict) Admit(SignedEnvelope envelope)
     {
         if (Ids.Contains(envelope.Id))

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>Writes the deterministic encoding that this project's Ed25519 signatures cover. The encoding is independent of any serializer.</summary>
+/// <summary>Builds the bytes that are signed with Ed25519. The encoding is deterministic and independent of any serializer.</summary>
 internal static class SignedBytes
 {
     /// <summary>Appends bytes or an encoded string, prefixed with the length as an unsigned varint.</summary>

@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Identity;
 /// <param name="Bytes">The entire envelope in canonical form, for storage or relay. The bytes contain no unsigned fields.</param>
 public sealed record SignedEnvelope(string Id, string Type, PeerId Author, HybridTime Time, ReadOnlyMemory<byte> Payload, ReadOnlyMemory<byte> Bytes)
 {
-    /// <summary>The maximum size of an envelope, in bytes. Larger content is fetched by hash.</summary>
+    /// <summary>The maximum size of an envelope, in bytes. Larger content must be referenced by its hash and fetched separately.</summary>
     public const int MaxBytes = 512 * 1024;
 
     /// <summary>The maximum time by which an author's clock can be ahead of the local clock.</summary>
@@ -123,7 +123,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
 
     /// <summary>
     /// Parses an envelope that was verified before it was stored. Returns null if its hash does not match the expected ID. The signature is not checked again.
-    /// Neither are the timestamps, because the clock may have changed.
+    /// The timestamps are not checked either, because the local clock may have changed since the envelope was stored.
     /// </summary>
     public static SignedEnvelope? OpenStored(ReadOnlyMemory<byte> bytes, string id)
     {

@@ -9,7 +9,10 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Persists the list of task types that this peer follows, and keeps the actor for each of them running. There is one instance per peer.</summary>
+/// <summary>
+/// Persists the list of task types that this peer follows (subscribes to). Also makes sure that each followed task type has a running actor. There is one
+/// instance per peer.
+/// </summary>
 internal sealed class FollowedTaskTypesActor : JournaledActor
 {
     /// <summary>

@@ -20,7 +20,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Extension methods that add trajectories and playbooks to a peer.</summary>
+/// <summary>Extension methods that add the learning feature to a peer: recorded runs (trajectories) and playbooks.</summary>
 public static class LearningExtensions
 {
     /// <summary>
@@ -117,6 +117,6 @@ public static class LearningExtensions
     /// <summary>The registry key of the region that hosts one entity per task type.</summary>
     internal sealed class TaskTypes;
 
-    /// <summary>The registry key of the region whose single entity stores the list of followed task types.</summary>
+    /// <summary>The registry key of the region that stores the list of task types that this peer subscribes to. The region has a single entity.</summary>
     internal sealed class FollowedTaskTypes;
 }

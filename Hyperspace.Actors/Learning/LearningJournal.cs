@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>The serialization of the events and snapshots that the learning actors write to <see cref="Journals.Default"/>.</summary>
+/// <summary>Defines how the learning actors' events and snapshots are serialized in <see cref="Journals.Default"/>.</summary>
 internal static class LearningJournal
 {
     /// <summary>The journal format. The protobuf messages serve directly as events, so no conversion is needed.</summary>
@@ -21,8 +21,8 @@ internal static class LearningJournal
             .Map<TaskTypeRemembered, TaskTypeRemembered>("task-type-remembered:1", e => e, e => e);
 
     /// <summary>
-    /// Parses a signed record that was verified before it was persisted. Its timestamps are checked against the signing time instead of the current time,
-    /// because the record may be old or the clock may have changed.
+    /// Parses a signed record that was verified before it was persisted. The record is validated as of the time when it was signed, not the current time. This
+    /// is because the record may be old, or the local clock may have changed.
     /// </summary>
     /// <exception cref="InvalidDataException">The envelope fails verification, which means that the journal is corrupt.</exception>
     public static SignedEnvelope OpenEnvelope(ByteString stored)

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>An immutable memory budget with least-recently-used (LRU) eviction.</summary>
+/// <summary>
+/// Tracks how much memory each of several owners uses. When the total exceeds a limit, selects the least recently used owners for eviction. This type is
+/// immutable.
+/// </summary>
 /// <typeparam name="TOwner">The type that identifies an owner of memory.</typeparam>
 internal sealed class MemoryBudget<TOwner>
     where TOwner : notnull
@@ -32,7 +35,7 @@ internal sealed class MemoryBudget<TOwner>
     // Use is the owner's key in _lruOrder, or null while the owner is being evicted.
     private sealed record Allocation(long Bytes, long? Use);
 
-    /// <summary>The total bytes held by owners that are not being evicted.</summary>
+    /// <summary>The total memory in use, in bytes. Owners that have already been selected for eviction are not counted.</summary>
     public long Bytes { get; }
 
     /// <summary>The number of owners that hold memory, including owners that are being evicted.</summary>

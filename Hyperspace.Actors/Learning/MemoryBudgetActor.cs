@@ -4,8 +4,8 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Limits the total memory of the active task types in a process (see <see cref="MemoryBudget{TOwner}"/>). Task types report their memory usage, and the least
-/// recently used task type is evicted when the limit is exceeded.
+/// Limits the total memory that the loaded task types of a process use (see <see cref="MemoryBudget{TOwner}"/>). Each task type's actor reports its memory
+/// usage. When the limit is exceeded, the least recently used task type is unloaded.
 /// </summary>
 internal sealed class MemoryBudgetActor : HandlerActor
 {
@@ -33,7 +33,7 @@ internal sealed class MemoryBudgetActor : HandlerActor
         _budget = _budget.Free(owner);
     }
 
-    /// <summary>Reports that the sender was just used, and how many bytes it holds.</summary>
+    /// <summary>A message in which an actor reports that it was just used and how many bytes of memory it holds.</summary>
     public sealed record MemoryUsed(long Bytes);
 
     /// <summary>Reports that the sender has released all of its memory.</summary>

@@ -9,16 +9,16 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Handles the task type's gossip subscription and messages. Also delays the first requests for lessons and examples until runs have been synced from
-/// neighbors.
+/// Handles the task type's gossip subscription and messages. Also delays an agent's first requests for playbook lessons and example runs until runs have been
+/// fetched from neighbors.
 /// </summary>
 internal sealed partial class TaskTypeActor
 {
     private const int MaxPendingRequests = 64;
 
     /// <summary>
-    /// The maximum time that the first request for lessons and examples waits for runs to arrive from neighbors. Applies to a task type that this peer has just
-    /// started following.
+    /// The maximum time to wait for runs from neighbors before answering the first request for playbook lessons and example runs. Applies only when this peer
+    /// has just subscribed to the task type.
     /// </summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(4);
 
@@ -69,8 +69,8 @@ internal sealed partial class TaskTypeActor
     }
 
     /// <summary>
-    /// Asks whether this peer follows the task type, and therefore whether to subscribe to its gossip topic. The entity must ask because it can restart at any
-    /// time, for example in another process or after a disk failure.
+    /// Asks whether this peer follows the task type, which determines whether to subscribe to the task type's gossip topic. This actor has to ask because it
+    /// can be restarted at any time, for example in another process or after a disk failure.
     /// </summary>
     private void RequestFollowStatus()
     {

@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Learning;
 
 /// <summary>
 /// The entity for one task type. It subscribes to the task type's gossip topic and routes messages to its child actors, but stores no data itself. One child,
-/// the <see cref="TrajectoryExchangeActor"/>, always runs. The memory-intensive children (<see cref="TaskTypeChildren"/>) start with the first request and stop
-/// when other task types need the memory (ADR-0026).
+/// the <see cref="TrajectoryExchangeActor"/>, always runs. The other children (<see cref="TaskTypeChildren"/>) use a lot of memory. They start with the first
+/// request and stop when other task types need the memory (ADR-0026).
 /// </summary>
 internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithStash
 {
@@ -95,7 +95,10 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         });
     }
 
-    /// <summary>Stashes requests until the runs are loaded and the playbook has processed the records that arrived while the task type was inactive.</summary>
+    /// <summary>
+    /// The actor's behavior while its children are starting or stopping. Requests are stashed until the runs are loaded and the playbook is up to date with the
+    /// records received in the meantime.
+    /// </summary>
     private void InTransition()
     {
         RegisterCommonHandlers();
@@ -210,8 +213,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     }
 
     /// <summary>
-    /// Passes received records, except runs, to the child actor that persists them. While that child is stopped, the actor that syncs with neighbors buffers
-    /// the records instead.
+    /// Passes records from other peers to the child actor that persists them. Runs do not go through this method. If that child is stopped, the records are
+    /// buffered by the actor that syncs with neighbors.
     /// </summary>
     private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
     {
@@ -323,8 +326,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     }
 
     /// <summary>
-    /// Reports this task type's memory usage to the actor that enforces the memory limit. Receiving records from other peers does not count as recent use, so a
-    /// task type without requests is unloaded first.
+    /// Reports this task type's memory usage to the actor that enforces the memory limit. Only requests count as recent use, and records received from other
+    /// peers do not. Task types that get no requests are therefore unloaded first.
     /// </summary>
     private void ReportMemory(bool used)
     {

@@ -7,7 +7,9 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>The memory-intensive child actors of a task type, which exist only while the task type is active. They are started and stopped together.</summary>
+/// <summary>
+/// The child actors of a task type that use a lot of memory. They exist only while the task type is loaded, and are started and stopped together.
+/// </summary>
 internal sealed class TaskTypeChildren
 {
     private int _running = 4;
@@ -32,7 +34,7 @@ internal sealed class TaskTypeChildren
     /// <summary>The actor that maintains the playbook.</summary>
     public IActorRef Playbook { get; }
 
-    /// <summary>The actor that selects the lessons and examples for each run and tracks how those runs turn out.</summary>
+    /// <summary>The actor that selects the playbook lessons and example runs to give to an agent. It also tracks whether the agent then succeeds.</summary>
     public IActorRef Contexts { get; }
 
     /// <summary>Whether the child actors are stopping.</summary>

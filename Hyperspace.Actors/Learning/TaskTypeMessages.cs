@@ -10,10 +10,12 @@ namespace Hyperspace.Actors.Learning;
 /// <summary>Internal messages between the learning actors.</summary>
 internal static class TaskTypeMessages
 {
-    /// <summary>Starts the entity of a followed task type, so that it subscribes to its topic.</summary>
+    /// <summary>
+    /// A message that starts a task type's actor, so that the actor subscribes to the task type's gossip topic. Sent for task types that this peer follows.
+    /// </summary>
     public sealed record Start(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>A message that activates a task type, so that it finishes processing the runs that were recorded before a crash.</summary>
+    /// <summary>A message that tells a task type's actor to finish processing the runs that were recorded before a crash.</summary>
     public sealed record ResumeRuns(string TaskType) : ITaskTypeMessage;
 
     /// <summary>Requests a sync with a newly connected peer.</summary>
@@ -54,11 +56,12 @@ internal interface IFollowMessage;
 internal static class FollowMessages
 {
     /// <summary>
-    /// A message that permanently adds a task type to the list of followed task types. The reply is <see cref="FollowedAdded"/> or <see cref="Refused"/>.
+    /// A message that permanently adds a task type to those that this peer follows (subscribes to). The reply is <see cref="FollowedAdded"/> or
+    /// <see cref="Refused"/>.
     /// </summary>
     public sealed record AddFollowed(string TaskType) : IFollowMessage;
 
-    /// <summary>Queries whether a task type is followed. The reply is <see cref="FollowStatus"/>.</summary>
+    /// <summary>A message that asks whether this peer follows (subscribes to) a task type. The reply is <see cref="FollowStatus"/>.</summary>
     public sealed record GetFollowStatus(string TaskType) : IFollowMessage;
 
     /// <summary>A reply that confirms that the task type was saved in the list of followed task types.</summary>
@@ -70,7 +73,7 @@ internal static class FollowMessages
     /// <summary>Reports whether a task type is followed.</summary>
     public sealed record FollowStatus(string TaskType, bool IsFollowed);
 
-    /// <summary>Starts the entity of every followed task type that is not already running.</summary>
+    /// <summary>A message that starts an actor for each task type that this peer follows, unless that actor is already running.</summary>
     public sealed record StartAll : IFollowMessage;
 
     /// <summary>Reports that a peer has connected and was identified.</summary>

@@ -5,7 +5,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Handles <c>trajectories.sync</c> requests. Only task types that this peer follows are served; any other task type appears empty.</summary>
+/// <summary>
+/// Handles <c>trajectories.sync</c> requests from other peers. If this peer does not subscribe to the requested task type, it replies as if it had no records.
+/// </summary>
 internal static class TaskTypeSync
 {
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(5);

@@ -22,7 +22,7 @@ public static class TrajectoryTopicValidator
 
     /// <summary>
     /// Returns true if the bytes are a correctly signed record that is within all limits and belongs to the topic's task type. The record must be a run, a
-    /// playbook update, or outcome counts for example runs.
+    /// playbook update, or a report of how often example runs led to success.
     /// </summary>
     public static bool Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out string reason) =>
         Open(topic, data, now, out reason) is not null;

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// Reports to the reputation actor how well other authors' tool outcomes agree with this peer's outcomes. The actor also reports how well those authors agree
-/// with each other. It requests the data from <see cref="MatrixActor"/> shortly after outcomes change.
+/// Reports to the reputation actor how well the tool results published by other authors agree with this peer's own results. It also reports how well those
+/// authors agree with each other. The data is requested from <see cref="MatrixActor"/> shortly after any results change.
 /// </summary>
 internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
 {
@@ -99,11 +99,14 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
         public static OutcomesChanged Instance { get; } = new();
     }
 
-    /// <summary>Requests agreement data from the matrix actor. The reply is <see cref="Agreement"/>.</summary>
+    /// <summary>
+    /// A message that asks how well the tool results published by other authors agree with this peer's own results. It is sent to the actor that ranks tools.
+    /// The reply is <see cref="Agreement"/>.
+    /// </summary>
     /// <param name="IncludeOpinions">Whether to include <see cref="Agreement.Opinions"/>, which can be large.</param>
     public sealed record GetAgreement(bool IncludeOpinions);
 
-    /// <summary>A reply that states how well other authors' tool outcomes agree with this peer's outcomes.</summary>
+    /// <summary>A reply that states how well the tool results published by other authors agree with this peer's own results.</summary>
     /// <param name="Predictions">How well each author's earlier outcomes predicted the local outcomes recorded since the last request.</param>
     /// <param name="All">The agreement over everything that each author has published.</param>
     /// <param name="Recent">The agreement over each author's recent outcomes.</param>

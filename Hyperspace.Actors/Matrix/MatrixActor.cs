@@ -17,9 +17,10 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// Searches all capabilities (such as tools) known to this peer, and learns from whether using them succeeded. Changes are persisted to <c>matrix.db</c> before
-/// the actor replies or gossips. Changes that arrive while a commit is pending are included in that commit. This actor supplies data to its children:
-/// <see cref="MatrixSyncActor"/>, <see cref="AuthorComparisonActor"/> and, if an embedding model is configured, <see cref="EmbedderActor"/>.
+/// Searches all capabilities (such as tools) known to this peer, and improves their ranking based on which uses succeeded. Changes are persisted to
+/// <c>matrix.db</c> before the actor replies or gossips. Changes that arrive while a commit is pending are included in that commit. This actor supplies data to
+/// its children, <see cref="MatrixSyncActor"/> and <see cref="AuthorComparisonActor"/>. If an embedding model is configured, it also has an
+/// <see cref="EmbedderActor"/> as a child.
 /// </summary>
 internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 {
@@ -121,8 +122,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// The refusal that is returned when a vote cannot be written to disk. The matrix actor then restarts, and all requests get this refusal until the restart
-    /// completes.
+    /// The refusal that is returned when a vote (a report of a tool's success or failure) cannot be written to disk. The actor then restarts, and all requests
+    /// get this refusal until the restart completes.
     /// </summary>
     public static Refusal WriteFailedRefusal { get; } =
         new(

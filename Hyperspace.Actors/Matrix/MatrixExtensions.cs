@@ -14,17 +14,18 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Extension methods that add the capability matrix, which searches and ranks tools, to a peer.</summary>
+/// <summary>Extension methods that add the capability matrix to a peer. The capability matrix is the feature that searches and ranks tools.</summary>
 public static class MatrixExtensions
 {
     private const int MaxConcurrentSyncRequests = 4;
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Matrix"/> and serves <c>matrix.sync</c>. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>,
-    /// <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/> and <see cref="IRpc"/> services. <c>ITrust</c> and <c>TextEmbedder</c> are
-    /// optional. <see cref="ActorKeys.Gossip"/> must be registered first. Configure the mesh with <see cref="MatrixGossip.Topic"/> for
-    /// <see cref="Topics.MatrixFeedback"/> and <see cref="Topics.MatrixModel"/>.
+    /// Registers the actor that searches and ranks tools, under <see cref="ActorKeys.Matrix"/>, and serves the <c>matrix.sync</c> RPC method. Requires the
+    /// <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/> and
+    /// <see cref="IRpc"/> services. <c>ITrust</c> and <c>TextEmbedder</c> are optional. <see cref="ActorKeys.Gossip"/> must be registered first. The caller
+    /// must also register <see cref="MatrixGossip.Topic"/> as the validator for the gossip topics <see cref="Topics.MatrixFeedback"/> and
+    /// <see cref="Topics.MatrixModel"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMatrix(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(

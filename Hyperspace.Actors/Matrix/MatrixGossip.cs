@@ -10,7 +10,8 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// The content of a gossip message about tool outcomes. It holds either individual votes or a delta (an author's updated success and failure counts).
+/// The content of a gossip message about how well tools worked. It holds either votes or a delta. A vote reports one success or failure, and a delta reports an
+/// author's updated totals.
 /// </summary>
 /// <param name="Envelope">The signed envelope.</param>
 /// <param name="Votes">The author's votes, or null if the message is a delta.</param>
@@ -35,8 +36,8 @@ public static class MatrixGossip
     private const int TargetDeltaBytes = 40 * 1024;
 
     /// <summary>
-    /// The parser and validator for both gossip topics of the capability matrix. <see cref="Topics.MatrixFeedback"/> accepts individual votes, and
-    /// <see cref="Topics.MatrixModel"/> accepts aggregated counts (deltas). Each message must be signed and within the limits.
+    /// The parser and validator for the two gossip topics that report how well tools worked. <see cref="Topics.MatrixFeedback"/> carries individual successes
+    /// and failures (votes). <see cref="Topics.MatrixModel"/> carries each author's totals (deltas). Each message must be signed and within the limits.
     /// </summary>
     internal static RecordTopic<GossipedOutcomes> Topic { get; } = new(Read);
 
@@ -113,8 +114,8 @@ public static class MatrixGossip
     }
 
     /// <summary>
-    /// Parses the votes in a verified envelope. Returns null if there are no votes or any vote is invalid. An author may not vote on a capability that it
-    /// offers itself.
+    /// Parses the votes in a verified envelope. A vote reports one success or failure of a capability, such as a tool. Returns null if there are no votes or
+    /// any vote is invalid. A vote is invalid if its author is the provider of the capability.
     /// </summary>
     internal static MatrixVotes? ReadVotes(SignedEnvelope envelope)
     {

@@ -5,7 +5,7 @@ namespace Hyperspace.Actors.Matrix;
 /// <summary>The messages, other than <see cref="MatrixCommands"/>, that local actors send to <c>ActorKeys.Matrix</c>.</summary>
 internal static class MatrixMessages
 {
-    /// <summary>Replaces the full set of capabilities that a peer offers. No reply is sent.</summary>
+    /// <summary>A message that lists all capabilities (such as tools) that a peer offers, replacing the previous list. No reply is sent.</summary>
     /// <param name="PeerId">The id of the offering peer.</param>
     /// <param name="Capabilities">The peer's capabilities. Capabilities that belong to other peers are ignored.</param>
     /// <param name="Expires">The time at which the capabilities are removed unless they are renewed.</param>
@@ -22,9 +22,12 @@ internal static class MatrixMessages
     /// <param name="Evidence">The evidence of relevance that does not depend on keywords, such as successes on similar queries, from 0 to 1.</param>
     public readonly record struct Match(double Score, double Evidence);
 
-    /// <summary>Requests a hash of the shared tool outcomes, for checking whether two peers have the same data. The reply is <see cref="Digest"/>.</summary>
+    /// <summary>
+    /// A message that requests a hash of the tool success and failure counts that peers share. The hash is used to check whether two peers have the same data.
+    /// The reply is <see cref="Digest"/>.
+    /// </summary>
     public sealed record GetDigest;
 
-    /// <summary>A reply with a hash of the tool outcomes that are shared between peers.</summary>
+    /// <summary>A reply with a hash of the tool success and failure counts that peers share.</summary>
     public sealed record Digest(byte[] Sha256);
 }

@@ -9,8 +9,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// The complete state of the capability matrix, backed by a SQLite file. Changes are saved by the next <see cref="MatrixStore.Commit"/>, and a new instance
-/// loads the last saved state. This type does not depend on actors, the network or a clock, and is not thread-safe.
+/// The complete state used to search and rank capabilities, such as tools, backed by a SQLite file. Changes are saved by the next call to
+/// <see cref="MatrixStore.Commit"/>, and a new instance loads the last saved state. This type does not depend on actors, the network or a clock, and is not
+/// thread-safe.
 /// </summary>
 internal sealed class MatrixState : IDisposable
 {
@@ -60,10 +61,12 @@ internal sealed class MatrixState : IDisposable
     /// <summary>Every author's success and failure counts for each capability.</summary>
     public MatrixModel Model => _model;
 
-    /// <summary>The index of signed envelopes that can be forwarded to other peers.</summary>
+    /// <summary>
+    /// The index of the signed envelopes that contain each author's success and failure counts. These envelopes can be forwarded to other peers.
+    /// </summary>
     public MatrixProofs Proofs { get; }
 
-    /// <summary>The keys of rejected envelopes, which do not need to be requested again.</summary>
+    /// <summary>The keys of the signed envelopes that this peer has rejected, so that they are not requested again.</summary>
     public RejectedKeys Rejected { get; } = new();
 
     /// <summary>The search index of known capabilities.</summary>
@@ -72,10 +75,10 @@ internal sealed class MatrixState : IDisposable
     /// <summary>This peer's latest outcomes.</summary>
     public LocalOutcomes LocalOutcomes { get; private set; }
 
-    /// <summary>The accuracy statistics that determine how the scores of the different rankers are weighted.</summary>
+    /// <summary>The statistics that determine how much weight each ranking method gets in a search, based on past accuracy.</summary>
     public Fusion Fusion { get; private set; }
 
-    /// <summary>The capabilities for which this peer has recorded outcomes that it has not published yet.</summary>
+    /// <summary>The capabilities for which this peer has recorded successes or failures but has not yet published them.</summary>
     public IEnumerable<string> Unpublished =>
         _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
 
@@ -104,8 +107,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Records the tool outcomes of a local run, which all share one query. Before recording them, tests how well each weighting of the rankers would have
-    /// ranked each capability in the run. Returns the capabilities for which an outcome was recorded.
+    /// Records the successes and failures of the tools used in a local run. All of them are recorded under the same search query. Beforehand, the method uses
+    /// these results to evaluate the candidate ways of weighting the ranking methods. Returns the capabilities for which a result was recorded.
     /// </summary>
     public IReadOnlyCollection<string> Learn(IReadOnlyList<CapabilityOutcome> outcomes, string query, IReadOnlyList<Scored> embedded)
     {
@@ -115,7 +118,10 @@ internal sealed class MatrixState : IDisposable
         return outcomes.Where(o => RecordOutcome(o.Id, terms, o.Ok) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
     }
 
-    /// <summary>Applies another author's vote. The vote is provisional until the author publishes signed counts that include it.</summary>
+    /// <summary>
+    /// Applies another author's vote, which reports one success or failure of a capability. The vote is provisional until the author publishes signed totals
+    /// that include it.
+    /// </summary>
     /// <param name="author">The author of the vote.</param>
     /// <param name="vote">The vote to apply.</param>
     /// <param name="mayValidate">
@@ -145,8 +151,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Merges an author's signed and verified outcome counts (a delta). The author can be this peer, if it has lost data that it published earlier. Returns
-    /// whether the delta contained new data.
+    /// Merges an author's signed and verified success and failure totals (a delta). The author can be this peer itself, when it is recovering published data
+    /// that it has lost. Returns whether the delta contained new data.
     /// </summary>
     public bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
@@ -184,7 +190,7 @@ internal sealed class MatrixState : IDisposable
         return hasChanges;
     }
 
-    /// <summary>Returns the requested envelopes, up to a size limit. Unknown keys are skipped without reading from disk.</summary>
+    /// <summary>Returns the signed envelopes with the requested keys, up to a size limit. Unknown keys are skipped without reading from disk.</summary>
     /// <param name="wanted">The keys of the requested envelopes.</param>
     /// <param name="maxSize">The number of bytes after which no further envelope is added.</param>
     public IEnumerable<byte[]> GetEnvelopes(IEnumerable<ulong> wanted, int maxSize)
@@ -217,7 +223,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Returns how well other authors predicted this peer's outcomes since the last call, and resets those statistics. The statistics are not persisted.
+    /// Returns how well other authors' reports predicted the tool results that this peer then observed. The statistics cover the time since this method was
+    /// last called, and are reset by each call. They are not persisted.
     /// </summary>
     public IReadOnlyList<Replay> TakePredictions()
     {
@@ -226,10 +233,10 @@ internal sealed class MatrixState : IDisposable
         return predictions;
     }
 
-    /// <summary>Returns, for each of the other authors, how well that author's outcomes agree with this peer's outcomes.</summary>
+    /// <summary>Returns how well other authors' tool results agree with this peer's own results, with one entry per author.</summary>
     public IReadOnlyList<Replay> Replay() => LocalOutcomes.Count == 0 ? [] : LocalOutcomes.Replay(_model, _localPeerId, _outcomes.Rarity);
 
-    /// <summary>Returns, for each of the other authors, how well that author's recent outcomes agree with this peer's outcomes.</summary>
+    /// <summary>Returns how well other authors' recent tool results agree with this peer's own results, with one entry per author.</summary>
     public IReadOnlyList<Replay> ReplayRecent()
     {
         _recent.Update(_model);
@@ -237,7 +244,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Returns each author's positive or negative opinion of each capability, per query term, so that authors can be compared. This peer is excluded.
+    /// Returns the opinions of all authors other than this peer, so that the authors can be compared. An opinion states whether a capability mostly succeeded
+    /// or mostly failed for queries that contain a given word.
     /// </summary>
     public IReadOnlyList<AuthorOpinions> GetOpinions()
     {

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Stores each author's success and failure counts, and the signed envelopes that prove them.</summary>
+/// <summary>Stores each author's success and failure counts, and the signed envelopes in which the counts were published.</summary>
 internal sealed partial class MatrixStore
 {
     /// <summary>Writes one author's success and failure counts for a capability. The row is deleted if the counts are empty.</summary>
@@ -26,8 +26,8 @@ internal sealed partial class MatrixStore
     }
 
     /// <summary>
-    /// Loads every author's outcome counts into a model, and returns an index of the signed envelopes that prove the counts. Index entries and envelopes that
-    /// are no longer referenced are deleted.
+    /// Loads every author's success and failure counts into the in-memory model. Returns an index of the signed envelopes that contain those counts. Index
+    /// entries and envelopes that are no longer referenced are deleted.
     /// </summary>
     public MatrixProofs LoadSums(MatrixModel model)
     {
@@ -91,7 +91,7 @@ internal sealed partial class MatrixStore
             ("$key", unchecked((long)key))
         );
 
-    /// <summary>Deletes the link from an author's outcome counts for a capability to the envelope that proves them.</summary>
+    /// <summary>Deletes the record of which signed envelope contains an author's success and failure counts for a capability.</summary>
     public void RemoveProof(string author, string capability) =>
         Write("DELETE FROM proofs WHERE author = $author AND capability = $capability", ("$author", author), ("$capability", capability));
 

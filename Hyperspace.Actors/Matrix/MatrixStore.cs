@@ -9,9 +9,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// The SQLite store of the capability matrix. It contains the known capabilities with their full-text index, every author's success and failure counts, and
-/// this peer's latest outcomes. All writes are part of one transaction until <see cref="Commit"/> is called. Committed data survives a process crash. This type
-/// is not thread-safe.
+/// The SQLite store for searching and ranking capabilities, such as tools. It contains the known capabilities and their full-text index. It also contains every
+/// author's success and failure counts, and the latest results that this peer observed. All writes are part of one transaction until <see cref="Commit"/> is
+/// called. Committed data survives a process crash. This type is not thread-safe.
 /// </summary>
 internal sealed partial class MatrixStore : IDisposable
 {
@@ -118,7 +118,7 @@ internal sealed partial class MatrixStore : IDisposable
         }
     }
 
-    /// <summary>Adds a local outcome. Only the latest <see cref="LocalOutcomes.Capacity"/> outcomes are retained.</summary>
+    /// <summary>Adds a success or failure that this peer observed. Only the latest entries are retained, up to <see cref="LocalOutcomes.Capacity"/>.</summary>
     public void PutOutcome(LocalOutcome outcome)
     {
         Write(
@@ -214,8 +214,8 @@ internal sealed partial class MatrixStore : IDisposable
     }
 
     /// <summary>
-    /// Opens the SQLite file when it is mirrored to the peer's database. This method does not rename an unusable file, because the mirroring code renames it
-    /// and reports the problem.
+    /// Opens the SQLite file for a peer that mirrors the file to its PostgreSQL database. If the file is unusable, this method leaves it in place. The
+    /// mirroring code then renames the file and reports the problem.
     /// </summary>
     private static SqliteConnection OpenMirror(string path)
     {

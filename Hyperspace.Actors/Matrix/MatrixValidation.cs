@@ -26,7 +26,7 @@ internal static class MatrixValidation
             _ => null,
         };
 
-    /// <summary>Validates a local vote. Returns the refusal, or null if the vote is valid.</summary>
+    /// <summary>Validates a local report (vote) that a capability succeeded or failed. Returns the refusal, or null if the vote is valid.</summary>
     /// <param name="vote">The vote, with its query already redacted, because the matrix learns from the redacted query.</param>
     public static Refusal? Validate(MatrixCommands.Feedback vote) =>
         vote switch
@@ -44,7 +44,8 @@ internal static class MatrixValidation
         };
 
     /// <summary>
-    /// Returns whether an outcome can be recorded. The capability id must be valid. The query must be within the length limit and contain a searchable word.
+    /// Returns whether a success or failure can be recorded for a capability and query. The capability id must be valid. The query must be within the length
+    /// limit and contain a searchable word.
     /// </summary>
     public static bool CanLearn(string capability, string query) =>
         MatrixGossip.IsCapabilityId(capability) && query.Length <= MatrixGossip.MaxQueryLength && MatrixTerms.Tokenize(query).Any();

@@ -10,7 +10,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>The outcome of a memory command: the records to store, or a refusal.</summary>
+/// <summary>The result of a command to store or delete notes: either the records to write or a refusal.</summary>
 /// <param name="Records">The new records, with the note first.</param>
 /// <param name="Refusal">The refusal, or null if the command is accepted.</param>
 internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refusal? Refusal = null)
@@ -95,7 +95,7 @@ internal sealed class LocalNotes
         return new MemoryChange(null, [], [.. expired.Select(note => note.Id)]);
     }
 
-    /// <summary>Validates a store command and returns the records to write.</summary>
+    /// <summary>Validates a command to store a note, and returns the records to write.</summary>
     public MemoryDecision Decide(MemoryCommands.Store command, DateTimeOffset now)
     {
         if (Validate(command, now) is { } refusal)
@@ -160,7 +160,7 @@ internal sealed class LocalNotes
         ]);
     }
 
-    /// <summary>Validates a forget command and returns the records to write.</summary>
+    /// <summary>Validates a command to delete notes, and returns the records to write.</summary>
     public MemoryDecision Decide(MemoryCommands.Forget command)
     {
         if ((command.Id is null ? 0 : 1) + (command.SessionId is null ? 0 : 1) + (command.All ? 1 : 0) != 1)

@@ -221,7 +221,10 @@ internal sealed partial class MemoryActor
     /// <param name="Reranker">The semantic reranker, or null to rank by keywords only.</param>
     private sealed record RecallQuery(string Query, IReadOnlyList<uint> Terms, NoteFilter Filter, int Limit, NoteReranker? Reranker)
     {
-        /// <summary>The number of notes to retrieve by keyword. A reranker needs more candidates than it returns.</summary>
+        /// <summary>
+        /// The number of notes to retrieve with the keyword search. If the results will be reranked, this can be more than the number of notes that the caller
+        /// requested.
+        /// </summary>
         public int CandidateCount => Reranker is null ? Limit : Math.Max(Limit, NoteReranker.CandidateCount);
     }
 

@@ -52,7 +52,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         ReceiveAny(_ => Stash.Stash());
     }
 
-    /// <summary>The refusal that is returned while the memory database file cannot be written.</summary>
+    /// <summary>The refusal that is returned while the database file that stores the notes cannot be written.</summary>
     public static Refusal WriteFailedRefusal { get; } =
         new(
             ErrorCodes.JournalFailed,
@@ -120,7 +120,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
     }
 
-    /// <summary>Asks every peer that hosts replicas for the records that this peer authored.</summary>
+    /// <summary>Fetches the records that this peer authored from all other peers that host replicas.</summary>
     private async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
     {
         var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();
@@ -199,8 +199,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     }
 
     /// <summary>
-    /// Stores records in this peer's own replica of their vnode, if it hosts one, so that searches by other peers find them. Returns false if the replica
-    /// rejected the records or timed out.
+    /// Stores records in this peer's own replica of their partition (vnode), so that other peers' searches find them. Does nothing if this peer hosts no
+    /// replica of that partition. Returns false if the replica rejected the records or timed out.
     /// </summary>
     private async Task<bool> StoreInLocalReplicaAsync(int vnode, IReadOnlyList<MemoryRecord> records)
     {
@@ -247,7 +247,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private sealed record Fetched(IReadOnlyList<MemoryRecord> Records, int Before);
 
     /// <summary>
-    /// Restarts the actor after a write failure. One failed commit can produce several failure messages, so those from before the last restart are ignored.
+    /// Restarts the actor after a write failure. One failed commit can produce several failure messages. To avoid restarting repeatedly, failures that occurred
+    /// before the last restart are ignored.
     /// </summary>
     private void Restart(WriteFailed failed, string message)
     {

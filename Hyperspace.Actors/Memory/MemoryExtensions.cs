@@ -26,10 +26,10 @@ public static class MemoryExtensions
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Memory"/> and serves the <c>memory.*</c> RPC methods. <see cref="ActorKeys.Gossip"/> must be registered first. Requires
-    /// the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ITrust"/>,
-    /// <see cref="IRpc"/> and <see cref="ISwitch"/> services. <c>TextEmbedder</c> is optional. Configure the mesh with the validator for
-    /// <see cref="Topics.Memory"/>.
+    /// Registers the actor that stores and searches notes, under <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods.
+    /// <see cref="ActorKeys.Gossip"/> must be registered first. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
+    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IRpc"/> and <see cref="ISwitch"/> services. <c>TextEmbedder</c> is optional. The caller
+    /// must also register the validator for the gossip topic <see cref="Topics.Memory"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -125,7 +125,9 @@ public static class MemoryExtensions
         yield return await replicaHost.Ask<byte[]>(ShardMessages.GetAnnouncement.Instance, AskTimeout, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Returns a page of the records that the caller authored. The secure channel authenticates the caller.</summary>
+    /// <summary>
+    /// Returns a page of the records that the calling peer authored. The caller's identity has already been authenticated by the libp2p connection.
+    /// </summary>
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GetCallerRecordsAsync(RpcCall call, INoteStore store)
     {
         MemoryOwnRequest request;
@@ -150,7 +152,7 @@ public static class MemoryExtensions
         yield return reply.ToByteArray();
     }
 
-    /// <summary>Verifies and stores incoming records. Verification runs outside the actors, so that they stay responsive.</summary>
+    /// <summary>Verifies and stores incoming records. Verification runs outside the actors, so that it does not block them.</summary>
     private static async Task<MemoryPutReply> PutAsync(
         MemoryPutRequest request,
         MemoryServices services,

@@ -4,12 +4,12 @@ namespace Hyperspace.Actors.Memory;
 internal static class MemoryLimits
 {
     /// <summary>
-    /// The number of virtual nodes (vnodes), which are the partitions that notes are stored in. There are far more vnodes than peers, so a joining peer takes a
-    /// small share from every other peer.
+    /// The number of virtual nodes (vnodes), which are the partitions that notes are stored in. There are far more vnodes than peers, so the load of a new peer
+    /// is drawn evenly from all existing peers.
     /// </summary>
     public const int VnodeCount = 750;
 
-    /// <summary>The number of replicas of each vnode, each on a different peer.</summary>
+    /// <summary>The number of replicas of each partition (vnode) of the distributed memory. Each replica is on a different peer.</summary>
     public const int ReplicationFactor = 3;
 
     /// <summary>
@@ -19,7 +19,8 @@ internal static class MemoryLimits
     public const int WriteQuorum = 2;
 
     /// <summary>
-    /// The number of peers in the ranked list of hosts for a vnode. Peers further down the list accept records while those above them are unavailable.
+    /// The length of the ranked list of peers that can host a partition (vnode) of the distributed memory. Peers further down the list accept records while
+    /// those above them are unavailable.
     /// </summary>
     public const int PreferenceListLength = 8;
 
@@ -40,7 +41,7 @@ internal static class MemoryLimits
     /// <summary>The maximum number of notes that one deletion record can delete.</summary>
     public const int MaxIdsPerRecord = 1024;
 
-    /// <summary>The maximum number of records in one put request between peers.</summary>
+    /// <summary>The maximum number of records that a peer can ask another peer to store in one request.</summary>
     public const int MaxRecordsPerPut = 256;
 
     /// <summary>The maximum number of query terms. Further terms are ignored.</summary>

@@ -89,8 +89,8 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
     }
 
     /// <summary>
-    /// Returns the number of full notes that a replica should include in its search reply. This is twice the number of top results that the replica is expected
-    /// to have, plus a small margin.
+    /// Returns the number of notes whose full content a replica should include in its search reply. The method estimates how many of the best overall results
+    /// are on that replica. It then doubles the estimate and adds a small margin.
     /// </summary>
     private static int GetEnclosedRecordCount(ReplicaQuery query, int wanted)
     {
@@ -99,8 +99,8 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
     }
 
     /// <summary>
-    /// Ranks all candidates. If a peer returns a record that fails verification, all results from that peer are discarded. Otherwise, forged notes could
-    /// displace real notes.
+    /// Ranks all notes that a search found. If a peer returns a record that fails verification, all results from that peer are discarded. This prevents forged
+    /// notes from displacing real ones.
     /// </summary>
     private async Task<Result> RankAsync(
         List<PeerResult> peerResults,
@@ -158,15 +158,17 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         }
     }
 
-    /// <summary>Parses a record from a peer's result. Records from the local replica were verified on arrival and are not verified again.</summary>
+    /// <summary>
+    /// Parses a record from a peer's search results. Records from this peer's own replica were verified when they were stored, and are not verified again.
+    /// </summary>
     private MemoryRecord? Open(PeerResult source, string id) =>
         source.Query.Peer != services.LocalPeerId ? MemoryRecord.Open(source.Records[id], out _)
         : SignedEnvelope.OpenStored(source.Records[id], id) is { } stored ? MemoryRecord.Read(stored, out _)
         : null;
 
     /// <summary>
-    /// Repeats a query and asks the replica to include the full note for every hit. This is needed when the replica has more of the top results than expected.
-    /// Returns null if the replica omits any note. If the replica does not respond, the notes that it already sent are used.
+    /// Repeats a query and asks the replica to include the full note for every hit. This is needed when the first reply did not include all of the notes that
+    /// turned out to rank highest. Returns null if the replica still omits any note. If the replica does not respond, the notes from its first reply are used.
     /// </summary>
     private async Task<PeerResult?> QueryWithAllRecordsAsync(PeerResult peerResult, MemoryRecallRequest baseRequest, CancellationToken cancellationToken) =>
         await QueryAsync(peerResult.Query, baseRequest, records: 0, cancellationToken).ConfigureAwait(false) is { } reply

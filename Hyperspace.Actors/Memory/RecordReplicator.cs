@@ -23,8 +23,8 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
     public sealed record ReplicationResult(int ReplicaCount, bool IsComplete, Refusal? Refusal);
 
     /// <summary>
-    /// Returns the other peers that can store a vnode's records, and the number of them that must do so. The vnode's replicas are listed first, followed by
-    /// fallback peers.
+    /// Returns the other peers that can store the records of a partition (vnode), and how many of those peers must store them. The partition's regular replicas
+    /// are listed first, followed by fallback peers.
     /// </summary>
     public (IReadOnlyList<PeerId> Line, int Wanted) GetReplicationTargets(int vnode)
     {
@@ -41,11 +41,11 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
         );
     }
 
-    /// <summary>Writes records to a vnode's replicas. For each replica that fails, the next fallback peer is used.</summary>
+    /// <summary>Writes records to the replicas of a partition (vnode). For each replica that fails, the next fallback peer is used.</summary>
     public Task<ReplicationResult> PutAsync(int vnode, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken) =>
         ReplicateAsync(vnode, peer => replicaClient.PutAsync(peer, records, cancellationToken), cancellationToken);
 
-    /// <summary>Checks which of the given records each replica of a vnode is missing, and sends those records.</summary>
+    /// <summary>Asks each replica of a partition (vnode) which of the given records it is missing, and sends those records.</summary>
     public Task<ReplicationResult> RepairAsync(int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken) =>
         ReplicateAsync(
             vnode,

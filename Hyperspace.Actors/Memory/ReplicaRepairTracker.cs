@@ -1,15 +1,15 @@
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>An attempt to send this peer's records to the replicas of a vnode that are missing them.</summary>
+/// <summary>An attempt to resend this peer's records for one partition (vnode) to the replicas that are missing them.</summary>
 /// <param name="Vnode">The vnode to repair.</param>
 /// <param name="Replicas">The vnode's replica peers when the attempt began.</param>
 /// <param name="Failures">The vnode's failure count when the attempt began.</param>
 internal sealed record RepairAttempt(int Vnode, string Replicas, int Failures);
 
 /// <summary>
-/// Tracks the vnodes whose replicas may be missing some of this peer's records and therefore need repair. A vnode needs repair after a failure or when its
-/// replica peers change. Repairs run one at a time. A replica that is down or full delays only the vnodes that it hosts. This type is not thread-safe and does
-/// no I/O.
+/// Tracks which partitions (vnodes) of the distributed memory need repair. A repair resends this peer's records to replicas that may be missing them. A vnode
+/// needs repair after a failed write, or when its replicas are reassigned to different peers. Repairs run one at a time. A replica that is down or full delays
+/// only the repairs of the vnodes that it hosts. This type is not thread-safe and does no I/O.
 /// </summary>
 /// <param name="retryDelay">The delay before a vnode is retried after a failure.</param>
 internal sealed class ReplicaRepairTracker(TimeSpan retryDelay)
@@ -19,7 +19,7 @@ internal sealed class ReplicaRepairTracker(TimeSpan retryDelay)
     private readonly Dictionary<int, (int Failures, DateTimeOffset Retry)> _incomplete = [];
     private bool _isRunning;
 
-    /// <summary>Records the result of replicating new records to a vnode's replicas.</summary>
+    /// <summary>Records the result of sending new records to the replicas of a partition (vnode).</summary>
     /// <param name="vnode">The vnode of the records.</param>
     /// <param name="replicas">The vnode's current replica peers.</param>
     /// <param name="isComplete">Whether every replica stored the new records.</param>
@@ -37,7 +37,9 @@ internal sealed class ReplicaRepairTracker(TimeSpan retryDelay)
         }
     }
 
-    /// <summary>Begins the next repair. Returns null if a repair is already running or no repair is due.</summary>
+    /// <summary>
+    /// Begins the next attempt to resend records to replicas that may be missing them. Returns null if an attempt is already running or none is due.
+    /// </summary>
     /// <param name="vnodes">The vnodes that contain this peer's records.</param>
     /// <param name="getReplicas">Returns the current replica peers of a vnode.</param>
     /// <param name="now">The current time.</param>

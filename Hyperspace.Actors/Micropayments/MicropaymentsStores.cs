@@ -9,7 +9,7 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Micropayments;
 
-/// <summary>Declares the persistent data of payments and the ledger.</summary>
+/// <summary>Declares the files and journal formats in which payments and the ledger are stored.</summary>
 public static class MicropaymentsStores
 {
     /// <inheritdoc cref="StoreManifest"/>

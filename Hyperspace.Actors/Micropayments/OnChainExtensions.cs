@@ -24,7 +24,10 @@ public static class OnChainExtensions
     public static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         builder.WithChannelsOnChain(options, new ChannelWatchPolicy { SettleThresholdMicro = options.SettleChannelAtMicro }, TransferInterval);
 
-    /// <summary>Registers the supporting actors for on-chain channels with a custom watch policy and transfer interval.</summary>
+    /// <summary>
+    /// Registers the supporting actors for on-chain channels. This overload takes a custom policy for watching channels and a custom polling interval for
+    /// cross-chain transfers.
+    /// </summary>
     internal static AkkaConfigurationBuilder WithChannelsOnChain(
         this AkkaConfigurationBuilder builder,
         PeerOptions options,

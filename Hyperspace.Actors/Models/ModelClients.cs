@@ -8,7 +8,7 @@ using OpenAI;
 namespace Hyperspace.Actors.Models;
 
 /// <summary>
-/// Creates the right client for the API that a model endpoint uses. The clients never retry, because their callers have a fallback for failed requests.
+/// Creates the client that matches a model endpoint's API. The clients never retry, because their callers have a fallback for failed requests.
 /// </summary>
 internal static class ModelClients
 {

@@ -5,7 +5,7 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Models;
 
-/// <summary>Creates HTTP clients that send a model endpoint's API key and limit the size of its responses.</summary>
+/// <summary>Creates HTTP clients for model endpoints. Each client sends the endpoint's API key and limits the size of responses.</summary>
 internal static class ModelHttp
 {
     /// <summary>The default maximum size of a response, in bytes.</summary>
@@ -34,7 +34,9 @@ internal static class ModelHttp
         };
     }
 
-    /// <summary>Describes a failed call for the log. The description never includes the response body, which may quote the key or the request.</summary>
+    /// <summary>
+    /// Describes a failed call for the log. The description never includes the response body, which may contain the API key or text from the request.
+    /// </summary>
     public static string DescribeFailure(Exception failure) =>
         failure switch
         {

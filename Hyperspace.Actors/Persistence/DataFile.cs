@@ -31,14 +31,17 @@ public enum DataFileUses
     /// <summary>Backups include the entry. If the entry is a database, the <c>doctor</c> command also checks its integrity.</summary>
     Backup = 1,
 
-    /// <summary>The <c>cluster export</c> command includes the file, because the file must be the same in all processes of a peer.</summary>
+    /// <summary>The <c>cluster export</c> command includes the file, because all processes in a peer's cluster must use the same file.</summary>
     Export = 2,
 
-    /// <summary>The peer's leader process copies the file or folder to the peer's database. After a failover, the new leader restores it from there.</summary>
+    /// <summary>
+    /// The peer's leader process copies the file or folder to PostgreSQL. After a failover, the new leader restores the file or folder from that copy.
+    /// </summary>
     Failover = 4,
 
     /// <summary>
-    /// The file is a key that cannot be replaced. The <c>doctor</c> command reports a problem if a data directory has some of these keys but not all.
+    /// The file holds a key that cannot be replaced if it is lost. The <c>doctor</c> command reports a problem if a data directory has some of the required
+    /// keys but not all.
     /// </summary>
     RequiredKey = 8,
 }
@@ -50,20 +53,22 @@ public enum DataFileUses
 public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None, DataFileKind Kind = DataFileKind.File)
 {
     /// <summary>
-    /// A function that creates the key file in a data directory if the file is missing. It is called before keys are exported. Otherwise each process would
-    /// create its own, different key on first use.
+    /// A function that creates the key file in a data directory if the file is missing. It is called before keys are exported to other processes. Without this
+    /// step, each process would create a different key on first use.
     /// </summary>
     public Action<string>? EnsureCreated { get; init; }
 
     /// <summary>
-    /// The file's current schema version, or 0 if the file is left out of the compatibility check between builds. A build must also be able to read all earlier
-    /// versions.
+    /// The file's current schema version. Builds of Hyperspace compare these versions to check that they are compatible, and 0 excludes the file from that
+    /// check. A build must also be able to read all earlier versions of the file.
     /// </summary>
     public int FormatVersion { get; init; }
 
     /// <summary>Whether the entry is a SQLite database.</summary>
     public bool IsSqlite => Kind is DataFileKind.Database or DataFileKind.Journal;
 
-    /// <summary>A function that returns the file's tables that are also stored in the peer's database, or null if the file has no such tables.</summary>
+    /// <summary>
+    /// A function that returns the tables in this file that are also stored in PostgreSQL. The property is null if the file has no such tables.
+    /// </summary>
     internal Func<SharedStore>? SharedTables { get; init; }
 }

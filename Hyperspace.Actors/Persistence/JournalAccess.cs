@@ -13,8 +13,8 @@ public static class JournalAccess
         new([.. SqliteJournals.Files.Select(journal => new DataFile(journal.File, DataFileUses.Backup, DataFileKind.Journal))]);
 
     /// <summary>
-    /// Returns whether a data directory contains journal files. When the peer first starts with a database configured, these files are migrated into the
-    /// database.
+    /// Returns whether a data directory contains SQLite journal files. The first time that the peer starts with PostgreSQL configured, these files are migrated
+    /// to PostgreSQL.
     /// </summary>
     public static bool HasJournalFiles(string dataDirectory) => SqliteJournals.Files.Any(journal => File.Exists(Path.Combine(dataDirectory, journal.File)));
 

@@ -5,14 +5,14 @@ namespace Hyperspace.Actors.Persistence;
 
 /// <summary>
 /// Declares the files, keys and journal formats of a component. Backup, key export, failover and the <c>doctor</c> command use the manifests to find the files
-/// that they must handle. Journal formats and shared tables are declared as functions, so that reading a manifest does not run their static initializers.
+/// that they must handle. Journal formats and shared tables are declared as functions, so that they are not initialized just because a manifest is read.
 /// </summary>
 /// <param name="Files">The component's files and folders in the data directory.</param>
 public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
 {
     /// <summary>
-    /// The component's journal formats, each with a name. A name must never change, because different builds compare these names to check that they are
-    /// compatible.
+    /// The component's journal formats, each with a name. A name must never change, because different builds of Hyperspace compare the names to check whether
+    /// the builds are compatible.
     /// </summary>
     internal IReadOnlyList<(string Name, Func<JournalFormat> GetFormat)> JournalFormats { get; init; } = [];
 
@@ -25,12 +25,14 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
     /// </summary>
     public IReadOnlyList<DataFile> GetFiles(DataFileUses use) => [.. Files.Where(file => file.Uses.HasFlag(use)).OrderBy(file => file.Kind)];
 
-    /// <summary>Returns the names of the files or folders of one kind that an operation, such as backup, includes.</summary>
+    /// <summary>
+    /// Returns the names of the files or folders that an operation, such as backup, includes. Only entries of the specified kind are returned.
+    /// </summary>
     public IReadOnlyList<string> GetNames(DataFileUses use, DataFileKind kind) => [.. GetFiles(use).Where(file => file.Kind == kind).Select(file => file.Name)];
 
     /// <summary>
-    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. A process can become the leader only if
-    /// its build supports every format that earlier leaders supported.
+    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. A process can become the cluster's
+    /// leader only if it supports every format that earlier leaders supported.
     /// </summary>
     public IReadOnlyList<string> GetFormats() =>
         [
@@ -39,9 +41,7 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
             SharedStore.Format,
         ];
 
-    /// <summary>
-    /// Creates the local SQLite copies (mirrors) of all stores that keep their rows in the peer's database. Applies only to a peer that uses a database.
-    /// </summary>
+    /// <summary>Creates local SQLite copies (mirrors) of all stores whose rows are kept in PostgreSQL. Applies only to a peer that uses PostgreSQL.</summary>
     /// <param name="dataDirectory">The directory that contains the mirror files.</param>
     /// <param name="log">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
     public StoreMirrorSet CreateStoreMirrors(string dataDirectory, Action<string> log) =>

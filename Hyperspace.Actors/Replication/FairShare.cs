@@ -2,8 +2,9 @@ namespace Hyperspace.Actors.Replication;
 
 /// <summary>
 /// Orders the items of a size-limited set so that no author can crowd out the others. Every author's first item comes before any author's second item. If an
-/// author's items are divided into groups, the same rule applies to those groups. Adding items never moves an existing item toward the front. The same items
-/// are therefore kept regardless of arrival order, and regardless of whether the set is truncated after every insertion or only once.
+/// author's items are divided into groups, the groups take turns in the same way. Adding items never moves an existing item toward the front. The set therefore
+/// keeps the same items regardless of the order in which they arrive. It also makes no difference whether the set is truncated after every insertion or only at
+/// the end.
 /// </summary>
 internal static class FairShare
 {

@@ -13,8 +13,8 @@ internal sealed class IdSet
     public const int IdBytes = 32;
 
     /// <summary>
-    /// The maximum number of ids that are listed individually when a range is described. A larger range is split into buckets by the next byte of the id, and
-    /// only each bucket's count and fingerprint are listed.
+    /// The maximum number of ids in a range that are sent to another peer individually. A larger range is split into buckets by the next byte of the id. Only
+    /// each bucket's count and fingerprint are then sent.
     /// </summary>
     public const int MaxListedIds = 128;
 
@@ -89,8 +89,8 @@ internal sealed class IdSet
     }
 
     /// <summary>
-    /// Describes the ids that start with a prefix. If there are few such ids, the result lists them. Otherwise it groups them by their next byte and lists each
-    /// group's count and fingerprint.
+    /// Summarizes the ids that start with a prefix, for comparison with another peer's set. If there are few such ids, the result lists them. Otherwise it
+    /// groups them by the byte after the prefix, and lists each group's count and fingerprint.
     /// </summary>
     public IdRange Describe(ReadOnlySpan<byte> prefix)
     {
@@ -124,7 +124,7 @@ internal sealed class IdSet
         return range;
     }
 
-    /// <summary>Returns true if the ids that start with the prefix have the given count and fingerprint.</summary>
+    /// <summary>Returns true if the given count and fingerprint match the ids in this set that start with the prefix.</summary>
     public bool HasSameRange(ReadOnlySpan<byte> prefix, uint count, ByteString fingerprint)
     {
         var (start, end) = GetRange(prefix);

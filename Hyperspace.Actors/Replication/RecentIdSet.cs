@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// An immutable set of the most recently added ids. The set always retains a configured minimum number of ids. Its size never exceeds twice that minimum plus
-/// the size of the last batch that was added.
+/// An immutable set of the most recently added ids. The set always retains a configured minimum number of ids, and discards older ones in bulk. It can
+/// therefore grow to twice the minimum, plus the most recently added batch.
 /// </summary>
 internal sealed class RecentIdSet
 {

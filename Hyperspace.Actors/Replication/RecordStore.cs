@@ -5,9 +5,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Stores the signed records of one replicated set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrustedRecords"/>
-/// records from trusted authors and <see cref="MaxUntrustedRecords"/> from other authors. When the store is full, the oldest records of the authors with the
-/// most records are evicted first. If the store is lost, its records are fetched again from neighbors. This type is not thread-safe.
+/// Stores the signed records of one replicated set in their original form, so that they can be served to neighbors. The store holds up to
+/// <see cref="MaxTrustedRecords"/> records from trusted authors and <see cref="MaxUntrustedRecords"/> from other authors. When the store is full, the authors
+/// with the most records lose their oldest records first. If the store is lost, its records are fetched again from neighbors. This type is not thread-safe.
 /// </summary>
 internal sealed class RecordStore : IDisposable
 {
@@ -116,8 +116,8 @@ internal sealed class RecordStore : IDisposable
     }
 
     /// <summary>
-    /// Looks up records by id until their total size would exceed <paramref name="maxBytes"/>. Returns the records that were found and the number of ids that
-    /// were looked up.
+    /// Looks up records by id, and stops before their total size exceeds <paramref name="maxBytes"/>. Returns the records that were found and the number of ids
+    /// that were processed.
     /// </summary>
     public (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxBytes)
     {

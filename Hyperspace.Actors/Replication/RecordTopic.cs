@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>Verifies and parses a message on a topic. An implementation must have no side effects.</summary>
+/// <summary>A function that verifies and parses a message received on a gossip topic. The function must have no side effects.</summary>
 /// <param name="topic">The topic on which the message arrived.</param>
 /// <param name="data">The message's bytes.</param>
 /// <param name="now">The current time.</param>
@@ -12,8 +12,8 @@ public delegate Validation RecordReader<T>(string topic, ReadOnlyMemory<byte> da
     where T : class;
 
 /// <summary>
-/// A group of gossip topics that carry signed records of one kind. The topic validator verifies and parses each record and attaches the result to the message,
-/// so that subscribers do not repeat the work. This corresponds to validator data in go-libp2p-pubsub.
+/// A group of gossip topics that carry signed records of one kind. The topic validator verifies and parses each record. It attaches the result to the message,
+/// so that subscribers do not repeat the work. go-libp2p-pubsub calls such an attachment validator data.
 /// </summary>
 /// <typeparam name="T">The type of the record in a message.</typeparam>
 /// <param name="read">The function that verifies and parses a message.</param>

@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// The state machine that finds and requests the records that a neighbor has and this peer lacks. It compares fingerprints of ranges of record ids, where a
-/// range is all ids with a common prefix. A range whose fingerprints match is skipped. Any other range is split by extending its prefix by one byte. The sync
-/// ends when all missing records have been requested or a limit is reached. This type does no I/O.
+/// The state machine that finds and requests the records that a neighbor has and this peer lacks. The two peers compare fingerprints of id ranges. A range
+/// consists of all record ids with a common prefix. If the fingerprints match, the range is skipped. Otherwise it is split into smaller ranges by extending the
+/// prefix by one byte. The sync ends when all missing records have been requested or a limit is reached. This type does no I/O.
 /// </summary>
 internal sealed class SetReconciliation(string set, IdSet localIds, int maxRequestedIds = SetReconciliation.MaxEnvelopes)
 {
@@ -18,8 +18,8 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     public const int MaxIdsPerRequest = 1_024;
 
     /// <summary>
-    /// The size limit of a reply, in bytes. The limit applies separately to the reply's id ranges and to its records. The first range and the first record are
-    /// always included, even if they exceed the limit.
+    /// The size limit for each of the two parts of a sync reply, in bytes. One part describes ranges of ids, and the other contains records. The first item of
+    /// each part is always included, even if it exceeds the limit.
     /// </summary>
     public const int MaxReplyBytes = 512 * 1024;
 
@@ -47,7 +47,9 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <summary>The number of records found missing so far, including records that have since been fetched.</summary>
     public int MissingCount => _requested.Count;
 
-    /// <summary>The number of missing records for which the neighbor has answered so far, whether or not it still had them.</summary>
+    /// <summary>
+    /// The number of missing records that were requested and have received an answer so far. This includes records that the neighbor no longer had.
+    /// </summary>
     public int FetchedCount => _requested.Count - _wanted.Count;
 
     /// <summary>Returns the next request to send, or null if the sync is finished or aborted.</summary>
@@ -78,8 +80,8 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     }
 
     /// <summary>
-    /// Processes the reply to the last request. The caller handles the reply's envelopes and must accept only those for which <see cref="WasRequested"/>
-    /// returns true.
+    /// Processes the neighbor's reply to the last request. This method does not handle the records in the reply. The caller does, and must accept a record only
+    /// if <see cref="WasRequested"/> returns true for it.
     /// </summary>
     public void Process(SetSyncReply reply)
     {
@@ -112,7 +114,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <summary>Returns true if this sync requested the envelope with the given id.</summary>
     public bool WasRequested(string id) => _requested.Contains(id);
 
-    /// <summary>Adds to a reply a description of the ids under each requested prefix, until the reply's size limit is reached.</summary>
+    /// <summary>Describes the ids that start with each requested prefix, and adds these descriptions to a reply until its size limit is reached.</summary>
     public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply)
     {
         var bytes = 0;

@@ -6,7 +6,9 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>Syncs sets of records with neighbors. The number of concurrent syncs is limited, and so are the memory use and duration of each sync.</summary>
+/// <summary>
+/// Syncs sets of records with neighbors. The client limits the number of concurrent syncs, as well as the memory use and duration of each sync.
+/// </summary>
 /// <param name="rpc">The RPC client for calling neighbors.</param>
 /// <param name="network">The switch that provides the connected peers.</param>
 /// <param name="method">The name of the RPC method for syncing.</param>
@@ -17,7 +19,7 @@ internal sealed class SyncClient(IRpc rpc, ISwitch network, string method, Begin
     /// <summary>The timeout for one request to a neighbor.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The maximum duration of a sync. The next sync fetches the remaining records.</summary>
+    /// <summary>The maximum duration of a sync. Records that were not fetched in time are left for the next sync.</summary>
     public static readonly TimeSpan MaxSyncDuration = TimeSpan.FromMinutes(1);
 
     private readonly SemaphoreSlim _concurrencyLimiter = new(8);

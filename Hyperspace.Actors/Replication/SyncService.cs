@@ -18,7 +18,7 @@ internal sealed class SyncService<TRequest, TReply>(
     where TRequest : IMessage<TRequest>
     where TReply : IMessage
 {
-    /// <summary>The default limit on concurrent requests. Each request reads part of a store.</summary>
+    /// <summary>The default limit on concurrent sync requests. The limit is needed because each request reads from a record store.</summary>
     public const int DefaultMaxConcurrent = 16;
 
     private int _activeRequests;

@@ -2,21 +2,19 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>
-/// A peer's published statement that an action succeeded or failed. The outcomes that this peer observed itself are also represented as claims.
-/// </summary>
+/// <summary>A peer's published statement that an action succeeded or failed. This peer's own observations use the same type.</summary>
 /// <param name="Author">The id of the peer that observed the outcome.</param>
 /// <param name="Subject">A key that identifies the action by its goal, tool and parameters.</param>
 /// <param name="IsSuccess">Whether the action succeeded.</param>
 internal readonly record struct Claim(string Author, string Subject, bool IsSuccess);
 
-/// <summary>Measures how well the outcomes that other peers published agree with the outcomes that this peer observed itself.</summary>
+/// <summary>Measures how well the successes and failures that other peers published match what this peer observed itself.</summary>
 internal static class AuthorAgreement
 {
     /// <summary>
-    /// Counts, for each author, how often its claims agree and disagree with this peer's own outcomes. Claims about the same subject are combined by majority,
-    /// so each subject counts once. A subject is ignored if the author or this peer has as many successes as failures for it. Report the counts under the
-    /// source name from <see cref="ReplaySources.TaskType"/>.
+    /// Counts how often each author's claims of success or failure match this peer's own observations. Each subject counts once, using the result that most of
+    /// an author's claims report for it. A subject is ignored if successes and failures are tied, either for the author or for this peer. When reporting the
+    /// counts, get the name of the comparison from <see cref="ReplaySources.TaskType"/>.
     /// </summary>
     /// <param name="self">This peer's id. This peer's claims are the reference for the comparison.</param>
     /// <param name="claims">The claims of all authors, including this peer.</param>

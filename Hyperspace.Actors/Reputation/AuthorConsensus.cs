@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// A summary of the outcomes that one peer has published. It holds a positive or negative opinion for each key, where a key is a hash of a capability and a
-/// search term.
+/// A summary of the successes and failures that one peer has published. For each pair of a capability and a search term, it records whether the results were
+/// mostly good or mostly bad. Each pair is identified by a hash, called its key.
 /// </summary>
 /// <param name="PeerId">The author's peer id.</param>
 /// <param name="Signs">The keys with the author's opinion of each, 1 or −1, sorted by key.</param>
@@ -16,8 +16,8 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
     private const int MaxTotalKeys = 262_144;
 
     /// <summary>
-    /// Takes a sample of an author's opinions. The sample has at most 4,096 keys, or fewer when there are many authors. Keys are picked in the same order for
-    /// every author, so that the samples overlap.
+    /// Takes a sample of an author's opinions, each of which rates one capability for one search term. The sample has at most 4,096 opinions, or fewer when
+    /// there are many authors. Opinions are picked in the same order for every author, so that the samples overlap and can be compared.
     /// </summary>
     /// <param name="peerId">The author's peer id.</param>
     /// <param name="opinions">
@@ -47,15 +47,15 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
 }
 
 /// <summary>
-/// Judges peers by comparing the outcomes that they published with each other. This is used while this peer has observed few outcomes itself. Each author casts
-/// one weighted vote for or against every other author, regardless of how many outcomes it has published. Authors with nearly identical outcomes share a single
-/// vote, unless authors outside their group agree with them.
+/// Judges peers by how well their published outcomes agree with those of other peers. This is used while the local peer has observed few outcomes itself. Each
+/// publishing peer (author) casts one weighted vote for or against every other author, no matter how many outcomes it has published. A group of authors with
+/// nearly identical outcomes shares a single vote, unless authors outside the group agree with it.
 /// </summary>
 internal static class AuthorConsensus
 {
     /// <summary>
-    /// The maximum number of authors that vote. The authors whose votes have the greatest weight are selected. Ties are broken at random, so an attacker cannot
-    /// get selected by choosing a particular peer id.
+    /// The maximum number of authors that vote on the reliability of other authors. Those with the greatest vote weight are selected. Ties are broken at
+    /// random, so an attacker cannot get selected by choosing a particular peer id.
     /// </summary>
     public const int MaxJurySize = 96;
 
@@ -64,9 +64,9 @@ internal static class AuthorConsensus
     private const double FullVoteDeviations = 2;
 
     /// <summary>
-    /// Computes, for each author, how many other authors confirm it and how many contradict it. Each vote ranges from −1 (clear disagreement) to 1 (clear
-    /// agreement) and is based on the opinions that both authors have on the same keys. An author's vote counts only if that author is confirmed more than it
-    /// is contradicted. Report the counts under the source name <see cref="ReplaySources.Consensus"/>.
+    /// Computes, for each author, how many other authors agree with its published outcomes and how many disagree. Two authors are compared only on the subjects
+    /// that both have published outcomes for. The comparison yields a vote from −1 (clear disagreement) to 1 (clear agreement). A vote counts only if the voter
+    /// itself receives more agreement than disagreement. Use <see cref="ReplaySources.Consensus"/> as the name of the comparison when reporting the counts.
     /// </summary>
     /// <param name="authors">The distinct authors, excluding this peer.</param>
     /// <param name="random">The random number generator that breaks ties when the jury is selected.</param>
@@ -92,8 +92,8 @@ internal static class AuthorConsensus
     }
 
     /// <summary>
-    /// Returns the fraction of a vote that each voting author gets. This is normally 1. Authors with nearly identical outcomes split one vote equally, unless
-    /// authors outside their group agree with them.
+    /// Returns the fraction of a vote that each voting author gets, which is normally 1. A group of authors that published nearly identical outcomes splits one
+    /// vote equally, unless authors outside the group agree with it.
     /// </summary>
     private static double[] ComputeVoteShares(IReadOnlyList<(ulong Key, int Sign)>[] signs, int[] jury, double[][] votes)
     {
@@ -140,8 +140,8 @@ internal static class AuthorConsensus
     }
 
     /// <summary>
-    /// Compresses an author's opinions into a short unit vector, known as a count sketch. The dot product of two sketches approximates the cosine similarity of
-    /// the two authors' opinions.
+    /// Compresses an author's published successes and failures into a short unit vector, known as a count sketch. The dot product of two sketches approximates
+    /// the cosine similarity of the two authors' full data.
     /// </summary>
     private static float[] CreateSketch(IReadOnlyList<(ulong Key, int Sign)> signs)
     {

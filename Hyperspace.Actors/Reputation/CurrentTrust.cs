@@ -32,8 +32,8 @@ internal sealed class CurrentTrust(string self) : ITrust
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);
 
     /// <summary>
-    /// Replaces the table if its values have changed. Only the reputation actor calls this method, except on a cluster member. There it is called whenever a
-    /// replicated copy of the table arrives.
+    /// Replaces the trust table if its values have changed. Normally only the reputation actor calls this method. On a cluster member, the method is instead
+    /// called whenever a replicated copy of the table arrives.
     /// </summary>
     public void Update(TrustTable table)
     {

@@ -3,31 +3,33 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>This peer's trust in other peers, as last computed by the reputation actor. Reads are thread-safe and cost one lookup.</summary>
 internal interface ITrust
 {
-    /// <summary>A counter that increases whenever a weight or a reputation changes. Use it to invalidate cached values that depend on trust.</summary>
+    /// <summary>
+    /// A counter that increases whenever any peer's trust weight or reputation changes. Use it to invalidate cached values that depend on trust.
+    /// </summary>
     long Version { get; }
 
     /// <summary>
-    /// Returns how much the outcomes that a peer publishes count, from 0 to 1. The weight is 1 for this peer itself. It is 0 for a peer that is known to lie,
-    /// or that is quarantined until its outcomes are confirmed.
+    /// Returns the weight, from 0 to 1, that is given to the outcomes that a peer publishes. The local peer has a weight of 1. The weight is 0 for a known
+    /// liar, and for a peer that is quarantined until others confirm its outcomes.
     /// </summary>
     double GetWeight(string peerId);
 
     /// <summary>
-    /// Returns the part of <see cref="GetWeight"/> that is backed by evidence, from 0 to 1. While there are too few trusted peers to confirm a new author, the
-    /// author gets a provisional weight. This method returns 0 for such an author.
+    /// Returns the part of a peer's trust weight (see <see cref="GetWeight"/>) that is backed by evidence, from 0 to 1. A new peer gets a provisional weight if
+    /// there are too few trusted peers to confirm its published outcomes. This method ignores the provisional weight and returns 0 in that case.
     /// </summary>
     double GetEarnedWeight(string peerId);
 
     /// <summary>
-    /// Returns how much an author's vote counts when authors are compared with each other, from 0 to 1. An author is verified once it has correctly predicted
-    /// this peer's own outcomes. The more authors are verified, the less the votes of unverified authors count. Fake identities therefore gain nothing by
-    /// confirming each other.
+    /// Returns the weight, from 0 to 1, of an author's vote when authors judge each other's published outcomes. An author is verified once its outcomes have
+    /// correctly predicted what this peer observed later. As more authors become verified, the votes of unverified authors count less. Fake identities
+    /// therefore gain nothing by confirming each other.
     /// </summary>
     double GetWitnessWeight(string peerId);
 
     /// <summary>Returns a provider's reputation, from 0 to 1. An unknown provider has a reputation of 0.5.</summary>
     double GetReputation(string peerId);
 
-    /// <summary>Returns true if the peer has failed calls, negative ratings or false claims on record.</summary>
+    /// <summary>Returns true if there is a record of failed calls to the peer, negative ratings of it, or false claims by it.</summary>
     bool HasNegativeEvidence(string peerId) => GetReputation(peerId) != ProviderScore.Unknown;
 }

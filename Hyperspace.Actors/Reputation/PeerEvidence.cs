@@ -3,33 +3,33 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>The immutable evidence that this peer has collected about one other peer.</summary>
+/// <summary>The immutable evidence that the local peer has collected about one remote peer.</summary>
 internal sealed record PeerEvidence
 {
     /// <summary>The evidence for an unknown peer.</summary>
     public static PeerEvidence Empty { get; } = new();
 
     /// <summary>
-    /// How often the peer's published outcomes agreed and disagreed in each kind of comparison, keyed by the comparison's source name. Some sources replace the
-    /// counts with each report, and others add to them.
+    /// The counts of agreement and disagreement for the remote peer's published outcomes, keyed by the name of the comparison that produced them. For some
+    /// comparisons, each report replaces the counts. For others, each report adds to them.
     /// </summary>
     public ImmutableSortedDictionary<string, Tally> Replays { get; init; } = ImmutableSortedDictionary.Create<string, Tally>(StringComparer.Ordinal);
 
     /// <summary>
-    /// How often the peer's published outcomes correctly predicted this peer's most recent outcomes. At most <see cref="TrustRules.RecentWindow"/> outcomes are
-    /// covered.
+    /// How often the remote peer's published outcomes correctly predicted the most recent locally observed outcomes. At most
+    /// <see cref="TrustRules.RecentWindow"/> outcomes are covered.
     /// </summary>
     public Tally RecentPredictions { get; init; }
 
-    /// <summary>The time when the peer was last found to lie, or null if it never was.</summary>
+    /// <summary>The time when the remote peer was last caught lying, or null if it has never been caught.</summary>
     public DateTimeOffset? LieDetectedAt { get; init; }
 
-    /// <summary>How often the peer's published outcomes have correctly predicted this peer's outcomes since the peer was found to lie.</summary>
+    /// <summary>How often the remote peer's published outcomes have correctly predicted locally observed outcomes since it was caught lying.</summary>
     public Tally PredictionsSinceLie { get; init; }
 
     /// <summary>
-    /// The successes and failures of this peer's calls to the other peer's tools. Older calls count less, and the counts reflect the age of each call at the
-    /// time in <see cref="CallsUpdatedAt"/>.
+    /// The numbers of successful and failed calls to the remote peer's tools. Older calls count less. The counts are discounted for age as of
+    /// <see cref="CallsUpdatedAt"/>.
     /// </summary>
     public Tally Calls { get; init; }
 
@@ -43,23 +43,23 @@ internal sealed record PeerEvidence
     public RatingBook Ratings { get; init; } = RatingBook.Empty;
 
     /// <summary>
-    /// How well the outcome totals that the peer currently publishes for capability search agree with this peer's latest outcomes. Agreement alone does not
-    /// prove honesty, because the peer could have copied this peer's outcomes.
+    /// How well the success and failure totals that the remote peer publishes for capability search match the latest locally observed outcomes. A match does
+    /// not prove honesty, because the remote peer could have copied those outcomes.
     /// </summary>
     public Tally MatrixAgreement => Replays.GetValueOrDefault(ReplaySources.Matrix);
 
-    /// <summary>The agreement between the peer's runs and local runs, summed over all task types.</summary>
+    /// <summary>How well the outcomes of the remote peer's published runs match those of local runs, summed over all task types.</summary>
     public Tally RunAgreement => Replays.Where(r => ReplaySources.IsTaskType(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
 
     /// <summary>
-    /// The peer's overall agreement with this peer's outcomes, combined from <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>. Both are based on
-    /// the same outcomes, so adding them would count each outcome twice. The larger of the two counts is used instead.
+    /// How well the remote peer's published outcomes match locally observed outcomes overall. Each count is the larger of the corresponding counts in
+    /// <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>. The two are based on the same outcomes, so adding them would count each outcome twice.
     /// </summary>
     public Tally Agreement => new(Math.Max(MatrixAgreement.For, RunAgreement.For), Math.Max(MatrixAgreement.Against, RunAgreement.Against));
 
     /// <summary>
-    /// How well the outcomes that the peer published predicted the outcomes that this peer observed later. Predictions are counted separately for the peer's
-    /// outcome totals and for its runs. Both describe the same outcomes, so the larger of the two counts is used instead of their sum.
+    /// How well the remote peer's published outcomes predicted outcomes that were later observed locally. The remote peer publishes the same outcomes in two
+    /// forms, as totals and as runs, and each form is scored separately. To avoid counting an outcome twice, the larger count is used instead of the sum.
     /// </summary>
     public Tally Predictions
     {
@@ -75,10 +75,10 @@ internal sealed record PeerEvidence
         }
     }
 
-    /// <summary>How well the peer's published outcomes agree with those of other peers.</summary>
+    /// <summary>How well this remote peer's published outcomes agree with what other authors have published.</summary>
     public Tally Consensus => Replays.GetValueOrDefault(ReplaySources.Consensus);
 
-    /// <summary>Returns the evidence updated with new agreement counts from one source of comparisons.</summary>
+    /// <summary>Returns the evidence updated with the latest counts of agreement and disagreement from one kind of comparison.</summary>
     public PeerEvidence WithReplay(string source, Tally tally, DateTimeOffset at)
     {
         var before = Predictions;

@@ -7,8 +7,9 @@ internal static class ProviderScore
     public const double Unknown = 0.5;
 
     /// <summary>
-    /// Returns true if a peer meets a minimum reputation. A peer with no negative evidence always passes. Without this rule, a new peer would never be called
-    /// and so could never earn ratings. Even a peer with one successful call could still be below the minimum.
+    /// Returns true if a peer meets a minimum reputation. A peer with nothing negative on record always passes, because a new peer would otherwise never be
+    /// called and could never earn ratings. This also covers a peer with a good but short record, such as one successful call, whose score may still be below
+    /// the minimum.
     /// </summary>
     public static bool MeetsMinimum(double reputation, double? minReputation, bool hasNegativeEvidence = true) =>
         minReputation is not { } minimum || !hasNegativeEvidence || reputation == Unknown || reputation >= minimum;

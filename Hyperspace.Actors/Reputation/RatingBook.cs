@@ -14,8 +14,8 @@ namespace Hyperspace.Actors.Reputation;
 internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMicroUnits, DateTimeOffset PaidAt, ulong Stamp)
 {
     /// <summary>
-    /// The time when the payer signed the rating. The rating loses weight with age, counted from this time. The receipt's time is not used, because the payee
-    /// controls it.
+    /// The time when the payer signed the rating. The rating loses weight as it ages, starting from this time. The timestamp of the payment receipt is not
+    /// used, because the payee controls that timestamp.
     /// </summary>
     public DateTimeOffset RatedAt => Ratings.DecodeStamp(Stamp);
 
@@ -28,18 +28,20 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
     public string Session { get; init; } = "";
 
     /// <summary>
-    /// Whether this entry is an agent's rating of a whole session or peer instead of a single call. Such a rating is published with the receipt of one call. It
-    /// is stored twice: as this entry, and as a rating of that call.
+    /// Whether this entry is an agent's rating of a whole session or peer, instead of a single call. Such a rating is published with the receipt of one call,
+    /// and is stored as two entries. This property is true for the entry that covers all calls, and false for the entry that covers only the receipt's call.
     /// </summary>
     public bool IsMultiCall => Scope is RatingScope.OfSession or RatingScope.OfPeer && PaidMicroUnits == 0;
 
     /// <summary>
-    /// The sort key that decides which of two ratings of the same call counts. The greater key wins. An agent's rating beats an automatic one. If that does not
-    /// decide, the later rating wins, and then the lower value.
+    /// The sort key that decides between two ratings of the same call. The rating with the greater key is used. An agent's rating takes precedence over an
+    /// automatic one. Next, the later rating takes precedence. If both have the same time, the less favorable rating is used.
     /// </summary>
     public (bool, ulong, double) Precedence => (Scope != RatingScope.Automatic, Stamp, -Value);
 
-    /// <summary>The entry that applies this rating to all calls of its session or peer, or null if the rating is for a single call.</summary>
+    /// <summary>
+    /// A copy of this rating that covers all calls in the rated session or to the rated peer. The value is null if only a single call was rated.
+    /// </summary>
     public RatingEntry? AsMultiCall =>
         Scope switch
         {
@@ -48,14 +50,14 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
             _ => null,
         };
 
-    /// <summary>Returns true if this rating of a whole session or peer applies to the given call.</summary>
+    /// <summary>Returns true if this rating applies to the given call. Use this method only for a rating of a whole session or peer.</summary>
     public bool Covers(RatingEntry call) => Scope == RatingScope.OfPeer ? Stamp >= call.Stamp : Session == call.Session;
 }
 
 /// <summary>
-/// An immutable collection of the ratings that one peer has received, grouped by rater. The contents are the same regardless of the order in which ratings
-/// arrive or how often they arrive. This holds as long as there are at most <see cref="MaxUntrustedRaters"/> untrusted raters and
-/// <see cref="MaxTrustedRaters"/> trusted raters.
+/// An immutable collection of the ratings that one peer has received, grouped by rater. The contents do not depend on the order in which ratings arrive, and
+/// duplicates have no effect. This holds as long as there are at most <see cref="MaxUntrustedRaters"/> untrusted raters and <see cref="MaxTrustedRaters"/>
+/// trusted raters.
 /// </summary>
 internal sealed record RatingBook
 {
@@ -75,8 +77,8 @@ internal sealed record RatingBook
     public const int MaxPerRater = 16;
 
     /// <summary>
-    /// The total amount, in micro-units, that a rater must have paid for its ratings to count in full. If the rater paid less, its ratings count proportionally
-    /// less.
+    /// The total amount, in micro-units, that a rater must have paid the rated peer for its ratings to have full weight. If the rater paid less, the weight is
+    /// reduced in proportion.
     /// </summary>
     public const double FullWeightMicroUnits = 1_000_000;
 
@@ -159,8 +161,8 @@ internal sealed record RatingBook
     }
 
     /// <summary>
-    /// Returns the weighted sum of the ratings. All ratings from one trusted rater together count as at most one rating, multiplied by the rater's trust
-    /// weight. All untrusted raters together count as at most 0.25 of a rating.
+    /// Returns the weighted sum of the ratings. A trusted rater contributes at most its trust weight, no matter how many ratings it gave. All untrusted raters
+    /// together contribute at most 0.25, where 1 is the weight of one full rating.
     /// </summary>
     /// <param name="getWeight">A function that returns a rater's weight, from 0 to 1. An untrusted rater has weight 0.</param>
     /// <param name="now">The current time, used to decay older ratings.</param>

@@ -18,12 +18,12 @@ namespace Hyperspace.Actors.Reputation;
 /// <param name="Bytes">The serialized envelope.</param>
 internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, ServiceReceipt Content, ReadOnlyMemory<byte> Bytes)
 {
-    /// <summary>The session in which this peer paid, or null if there was no session or the receipt belongs to another payer.</summary>
+    /// <summary>The session in which this peer made the payment. The value is null if there was no session, or if another peer was the payer.</summary>
     public string? SessionId { get; init; }
 
     /// <summary>
-    /// How much the paid call counts as a failure in this peer's records about the payee, from 0 to 1. The value initially reflects whether the call succeeded.
-    /// If an agent rates the call, the rating replaces that value.
+    /// The degree, from 0 to 1, to which this peer counts the paid call as a failure of the payee. Initially the value reflects whether the call succeeded. If
+    /// an agent rates the call, the value is derived from that rating instead.
     /// </summary>
     public double FailureWeight { get; init; }
 }
@@ -57,8 +57,8 @@ public static class Ratings
 
     /// <summary>
     /// The validator and reader for topics with the prefix <see cref="Topics.Reputation"/>. A rating must arrive on the general reputation topic or on the
-    /// payee's topic. If only its timestamps are unacceptable, the message is ignored and the peer that forwarded it is not penalized. Otherwise a payee could
-    /// get its customers penalized by choosing receipt times that some peers accept and others reject.
+    /// payee's topic. If a rating is valid except for its timestamps, it is ignored without penalizing the sender. This protects payers from a malicious payee.
+    /// The payee chooses the receipt's timestamp, and could pick one that some peers accept and others reject.
     /// </summary>
     internal static RecordTopic<VerifiedRating> Topic { get; } = new(Validate);
 
@@ -86,7 +86,7 @@ public static class Ratings
             time
         );
 
-    /// <summary>Creates and signs the payer's rating of the call that a receipt is for.</summary>
+    /// <summary>Creates and signs the payer's rating of a call, given the call's receipt.</summary>
     /// <param name="payer">The identity of the receipt's payer.</param>
     /// <param name="receipt">The receipt that backs the rating.</param>
     /// <param name="value">The rating, from −1 to 1.</param>
@@ -114,7 +114,9 @@ public static class Ratings
             time
         );
 
-    /// <summary>Returns true if a receipt has no expiry time and was signed during the given call. The check allows for clock skew.</summary>
+    /// <summary>
+    /// Returns true if a receipt was signed while the given call was running, allowing for clock skew. The receipt must also have no expiry time.
+    /// </summary>
     internal static bool WasSignedDuring(VerifiedReceipt receipt, DateTimeOffset startedAt, DateTimeOffset endedAt) =>
         receipt.PaidAt >= startedAt - MaxSkew && receipt.PaidAt <= endedAt + MaxSkew && !HasExpiry(receipt.Bytes);
 
@@ -205,8 +207,8 @@ public static class Ratings
     }
 
     /// <summary>
-    /// Checks a rating's timestamps against the current time. Returns the reason why they are unacceptable, or an empty string if they are acceptable. A rating
-    /// that fails here may still pass on another peer or at another time.
+    /// Checks a rating's timestamps against the current time. Returns an empty string if they are acceptable, and otherwise the reason why they are not. The
+    /// result depends on the local clock, so a rejected rating may be accepted by another peer or at another time.
     /// </summary>
     private static string ValidateTime(VerifiedRating verified, DateTimeOffset now) =>
         verified.Entry switch

@@ -13,9 +13,9 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// The persistent actor that collects evidence about other peers and computes <see cref="CurrentTrust"/> from it. The evidence consists of this peer's calls to
-/// them, the ratings they received, and how well their published outcomes match this peer's own. The actor also gossips this peer's ratings of paid calls.
-/// There is one instance per process.
+/// The persistent actor that collects evidence about remote peers and uses it to update <see cref="CurrentTrust"/>. The evidence about a remote peer has three
+/// parts: the results of calls to it, the ratings it received, and how well its published outcomes match local observations. The actor also gossips the local
+/// peer's ratings of paid calls. There is one instance per process.
 /// </summary>
 internal sealed class ReputationActor : JournaledActor, IWithTimers
 {
@@ -102,8 +102,8 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Handles a report of how well other peers' outcomes agree, throttling the reports from each source. The first report is applied immediately. Of the
-    /// reports that follow in quick succession, only the last is applied, after a short delay.
+    /// Handles a report of how reliable other peers' published outcomes are. Reports are throttled separately for each kind of comparison. The first report is
+    /// applied immediately. If more follow in quick succession, only the last one is applied, after a short delay.
     /// </summary>
     private void OnReplayed(ReputationCommands.Replayed command)
     {
@@ -148,7 +148,8 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Registers a command handler that runs only after all pending calls have been persisted. Use it for commands whose replies depend on those calls.
+    /// Registers a command handler that runs only after all buffered call results have been persisted. Use it for commands whose replies depend on those
+    /// results.
     /// </summary>
     private void CommandAfterCalls<T>(Action<T> handler) => Command<T>(command => PersistCalls(Sender, () => handler(command)));
 

@@ -11,12 +11,12 @@ internal interface IReputationEvent
 }
 
 /// <summary>
-/// An event that records new counts of how often other peers' published outcomes agreed and disagreed in one kind of comparison. It contains only the peers
-/// whose counts changed.
+/// An event that updates how often other peers' published outcomes matched, and failed to match, in one kind of comparison. It lists only the peers whose
+/// counts changed.
 /// </summary>
 internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Replays, DateTimeOffset At) : IReputationEvent;
 
-/// <summary>An event that records a finished call from this peer to another peer.</summary>
+/// <summary>An event that records the result of a call that this peer made to a remote peer.</summary>
 /// <param name="PeerId">The provider's peer id.</param>
 /// <param name="Ok">Whether the call returned a result.</param>
 /// <param name="Paid">Whether the call was paid for.</param>
@@ -24,7 +24,7 @@ internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Repla
 /// <param name="Receipt">The verified receipt, or null if there is none.</param>
 internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, VerifiedReceipt? Receipt) : IReputationEvent;
 
-/// <summary>An event that records that a verified rating was added to a peer's ratings.</summary>
+/// <summary>An event that adds a verified rating to the ratings that a peer has received.</summary>
 /// <param name="Ratee">The peer id of the payee that was rated.</param>
 /// <param name="Rater">The peer id of the payer that gave the rating.</param>
 /// <param name="Entry">The rating.</param>
@@ -32,11 +32,11 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
 internal sealed record RatingAccepted(string Ratee, string Rater, RatingEntry Entry, DateTimeOffset At) : IReputationEvent
 {
     /// <summary>
-    /// Specifies which of this peer's calls the local agent rated. The rating replaces the recorded results of those calls. <see cref="RatingScope.Automatic"/>
-    /// means that no result is replaced.
+    /// Specifies which calls a local agent rated. For those calls, the rating replaces the recorded success or failure. If the value is
+    /// <see cref="RatingScope.Automatic"/>, nothing is replaced.
     /// </summary>
     public RatingScope Scope { get; init; }
 
-    /// <summary>The id of the rated request or session, or null if the rating applies to neither.</summary>
+    /// <summary>The id of the rated request or session, or null if the rating is not for a specific request or session.</summary>
     public string? RatedId { get; init; }
 }

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Decides which reputation data to evict. Ratings from untrusted peers do not make an entry more worth keeping. Fake peers and fake ratings therefore displace
-/// only each other, and never this peer's own observations.
+/// Decides which reputation data to evict. Ratings from untrusted peers do not protect an entry from eviction. Fake peers and fake ratings can therefore
+/// displace each other, but never evidence that was observed locally.
 /// </summary>
 internal static class ReputationEviction
 {
@@ -12,7 +12,7 @@ internal static class ReputationEviction
     private const int LocalOutcomesPriority = 2;
     private const int TrustedRatingPriority = 1;
 
-    /// <summary>Returns the <paramref name="count"/> peers about which this peer has the least evidence. Ties are broken by id.</summary>
+    /// <summary>Selects the <paramref name="count"/> peers to evict, which are those with the least recorded evidence. Ties are broken by peer id.</summary>
     public static IEnumerable<string> SelectPeers(ReputationState state, int count, DateTimeOffset now)
     {
         var isTrusted = CreateTrustPredicate(state, now);

@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>Builds a human-readable explanation of a peer's reputation.</summary>
 internal static class ReputationExplainer
 {
-    /// <summary>Creates the reputation view of a peer, with one reason for each kind of evidence that exists.</summary>
+    /// <summary>Creates a report on a peer's reputation, with one explanation for each kind of evidence on record.</summary>
     public static ReputationView Explain(ReputationState state, TrustTable table, string peerId, DateTimeOffset now)
     {
         var (record, weight) = (state.GetEvidence(peerId), table.GetWeight(peerId));

@@ -26,7 +26,7 @@ public static class ReputationExtensions
     /// <summary>
     /// Registers <see cref="ActorKeys.Reputation"/>. Call this method after the engine is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires
     /// <see cref="AddTrust"/> and the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="PeerOptions"/>.
-    /// Also register <see cref="Ratings.Topic"/> on the mesh for <see cref="Contracts.Topics.Reputation"/>.
+    /// On the mesh, also register <see cref="Ratings.Topic"/> as the validator for <see cref="Contracts.Topics.Reputation"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithReputation(this AkkaConfigurationBuilder builder) =>
         builder

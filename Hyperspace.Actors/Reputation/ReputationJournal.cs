@@ -12,7 +12,9 @@ internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEviden
     /// <summary>Creates a snapshot of the state.</summary>
     public static ReputationSnapshot FromState(ReputationState state) => new(state.Peers, state.Receipts);
 
-    /// <summary>Restores the state from the snapshot. The peer id and the options are taken from the empty state passed as <paramref name="empty"/>.</summary>
+    /// <summary>
+    /// Restores the reputation state from the snapshot. <paramref name="empty"/> is an empty state that supplies the local peer id and the options.
+    /// </summary>
     public ReputationState Restore(ReputationState empty) =>
         Receipts.Aggregate(Peers.Aggregate(empty, (state, p) => state.WithRestoredPeer(p.Key, p.Value)), (state, receipt) => state.WithReceipt(receipt));
 }

@@ -6,9 +6,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// The immutable evidence that this peer has about other peers. The <see cref="TrustTable"/> is computed from it. When the state exceeds
-/// <see cref="ReputationLimits.MaxPeers"/> or <see cref="ReputationLimits.MaxRatings"/>, the entries with the least evidence are evicted (see
-/// <see cref="ReputationEviction"/>).
+/// The immutable evidence that this peer has collected about other peers. The <see cref="TrustTable"/> is computed from this evidence. The numbers of peers and
+/// ratings are limited by <see cref="ReputationLimits.MaxPeers"/> and <see cref="ReputationLimits.MaxRatings"/>. Above these limits, the entries with the least
+/// evidence are evicted (see <see cref="ReputationEviction"/>).
 /// </summary>
 internal sealed class ReputationState
 {
@@ -33,8 +33,8 @@ internal sealed class ReputationState
     public string Self { get; }
 
     /// <summary>
-    /// The number of other peers that must agree with a peer's published outcomes to confirm it. Once this many trusted peers exist, unconfirmed peers are
-    /// quarantined, which means that their outcomes are ignored.
+    /// The number of peers that must agree with an author's published outcomes before the author counts as confirmed. Once the local peer trusts at least this
+    /// many peers, it ignores (quarantines) the outcomes of unconfirmed authors.
     /// </summary>
     public int RequiredConfirmations { get; }
 
@@ -55,8 +55,8 @@ internal sealed class ReputationState
     public bool IsTrusted(string peerId, DateTimeOffset now) => peerId == Self || TrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now) > 0;
 
     /// <summary>
-    /// Returns the event for a report of agreement counts, or null if no author's counts changed. The event lists only the authors whose counts changed. It
-    /// omits authors that would be evicted immediately because too many peers are tracked.
+    /// Returns the event that records a report of how reliable each author's published outcomes are, or null if nothing changed. The event lists only the
+    /// authors whose counts of agreement and disagreement changed. It omits authors that would be evicted immediately because too many peers are tracked.
     /// </summary>
     public ReplaysUpdated? Decide(ReputationCommands.Replayed command, DateTimeOffset now)
     {
@@ -75,7 +75,10 @@ internal sealed class ReputationState
         return changed.Count > 0 ? new ReplaysUpdated(command.Source, changed, now) : null;
     }
 
-    /// <summary>Returns the event that adds newly confirmed and refuted predictions to each author's totals, or null if nothing changes.</summary>
+    /// <summary>
+    /// Returns the event that updates each author's totals of correct and incorrect predictions, or null if nothing changes. A prediction is a published
+    /// outcome that is compared with what this peer observes later.
+    /// </summary>
     public ReplaysUpdated? Decide(ReputationCommands.Predicted command, DateTimeOffset now)
     {
         var source = ReplaySources.Predictions(command.Source);
@@ -87,8 +90,8 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns the event for a finished call, or null if this peer called itself. The receipt is omitted unless it matches the payment's parties, amount and
-    /// time.
+    /// Returns the event that records a finished call, or null if this peer called itself. The event includes the call's receipt only if the receipt matches
+    /// the payment's parties, amount and time.
     /// </summary>
     public CallRecorded? Decide(ReputationCommands.CallCompleted command, DateTimeOffset now)
     {
@@ -127,8 +130,8 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns the event for a received rating, or null if the rating is ignored. A rating is ignored if it changes nothing, if the rater rates itself, or if
-    /// it rates this peer. Once the maximum number of peers is tracked, an untrusted rater's rating of an unknown peer is also ignored.
+    /// Returns the event that records a received rating, or null if the rating is ignored. A rating is ignored if it changes nothing, if it is a self-rating,
+    /// or if it rates the local peer. When no more peers can be tracked, untrusted raters also cannot add ratings for unknown peers.
     /// </summary>
     public RatingAccepted? Decide(VerifiedRating verified, DateTimeOffset now) =>
         verified.Rater == verified.Ratee
@@ -139,8 +142,8 @@ internal sealed class ReputationState
             : new RatingAccepted(verified.Ratee, verified.Rater, verified.Entry, now);
 
     /// <summary>
-    /// Returns the events that record a rating by the local agent. On this peer, the rating counts in full regardless of the amount paid. Also returns the
-    /// receipts needed to publish the rating, at most one per rated peer. Receipts that other peers would reject as too old are left out.
+    /// Returns the events that record a rating by a local agent. Locally, such a rating has full weight regardless of the amount paid. Also returns the
+    /// receipts that are needed to publish the rating, at most one per rated peer. Receipts that are too old to be accepted by the network are left out.
     /// </summary>
     /// <param name="command">The rating request.</param>
     /// <param name="stamp">The rating's stamp, which must be greater than all earlier stamps.</param>
@@ -193,7 +196,7 @@ internal sealed class ReputationState
             ([], [], new Refusal(ErrorCodes.InvalidParams, message));
     }
 
-    /// <summary>Returns the scope of calls that a rating request applies to.</summary>
+    /// <summary>Returns the scope of a rating request: one call, a whole session or a whole peer.</summary>
     public static RatingScope GetScope(ReputationCommands.Rate command) =>
         command.PeerId is not null ? RatingScope.OfPeer
         : command.SessionId is not null ? RatingScope.OfSession
@@ -237,7 +240,7 @@ internal sealed class ReputationState
             _ => false,
         };
 
-    /// <summary>Replaces the recorded results of the rated calls with the local agent's rating.</summary>
+    /// <summary>Replaces the recorded success or failure of each rated call with the local agent's rating.</summary>
     private ReputationState ApplyToCalls(RatingAccepted rating)
     {
         if (rating.Scope == RatingScope.Automatic)
@@ -266,15 +269,15 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns zero counts for all authors known to a source, so that authors missing from its latest report are reset. This is used only for the source that
-    /// compares recent outcomes, where a missing author has published nothing recently. For other sources, a missing author just can no longer be compared, so
-    /// its earlier counts remain valid.
+    /// Returns zero counts for every author that has counts from the given comparison. This resets the authors that are missing from the comparison's latest
+    /// report. The method is used only for the comparison of recent outcomes, where a missing author has published nothing recently. In other comparisons, a
+    /// missing author simply has no comparable data now, so its earlier counts remain valid.
     /// </summary>
     private IEnumerable<Replay> ResetAuthors(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
 
     /// <summary>
-    /// Returns true if a receipt matches the currency, amount and time of the actual payment. A rating's weight depends on its receipt, so without this check a
-    /// payee could control how much its customers' ratings count.
+    /// Returns true if a receipt matches the currency, amount and time of the actual payment. The payee writes the receipt, and the receipt determines the
+    /// weight of the payer's rating. Without this check, a payee could control how much its customers' ratings count.
     /// </summary>
     private static bool MatchesPayment(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {

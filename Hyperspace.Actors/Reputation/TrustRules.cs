@@ -5,10 +5,13 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>The rules that convert evidence to trust weights. For the rationale behind the constants, see docs/decisions, ADR-0023.</summary>
 internal static class TrustRules
 {
-    /// <summary>The minimum number of an author's outcomes that must have been compared before the result affects the author's trust.</summary>
+    /// <summary>The minimum number of an author's published outcomes that must be checked before the results affect this peer's trust in the author.</summary>
     public const double MinEvidence = 8;
 
-    /// <summary>The weight of other peers' consensus about an author, expressed as the equivalent number of this peer's own outcomes.</summary>
+    /// <summary>
+    /// How much the consensus of other peers counts when an author's reliability is estimated. The consensus counts as much as this many locally observed
+    /// outcomes.
+    /// </summary>
     public const double PriorStrength = 16;
 
     /// <summary>The number of latest outcomes that count as recent.</summary>
@@ -18,8 +21,8 @@ internal static class TrustRules
     public const double ProvisionalWeight = 0.25;
 
     /// <summary>
-    /// The time that a peer needs to regain its full trust weight after it was found to lie. The peer recovers only if its published outcomes predict this
-    /// peer's outcomes well.
+    /// The time that a peer needs to regain its full trust weight after it was caught lying. It recovers only if its published outcomes are good predictions of
+    /// what is later observed locally.
     /// </summary>
     public static readonly TimeSpan RecoveryTime = TimeSpan.FromDays(1);
 
@@ -36,8 +39,8 @@ internal static class TrustRules
     public static double GetDecayFactor(TimeSpan age) => Math.Pow(0.5, Math.Max(0, age / HalfLife));
 
     /// <summary>
-    /// Returns true if a peer's published outcomes match this peer's own outcomes less often than chance would, with high statistical confidence. The test is
-    /// applied to the peer's outcome totals for capability search, to its runs, and to its recent outcomes.
+    /// Returns true if a remote peer's published outcomes match local observations less often than random guesses would, with high statistical confidence.
+    /// Three kinds of published data are tested separately: the totals for capability search, the runs, and the most recent outcomes.
     /// </summary>
     public static bool IsLying(PeerEvidence record)
     {
@@ -54,45 +57,47 @@ internal static class TrustRules
     }
 
     /// <summary>
-    /// Returns true if an author's published outcomes have predicted enough of this peer's later outcomes, and most of those predictions were correct.
+    /// Returns true if enough of an author's published outcomes have been checked against what this peer observed later, and most of them proved correct.
     /// </summary>
     public static bool IsVerified(PeerEvidence record) => record.Predictions.Count >= MinEvidence && record.Predictions.For > record.Predictions.Against;
 
     /// <summary>
-    /// Returns the vote weight, from 0 to 1, of authors that have not been verified against this peer's own outcomes. The weight is 1 while no author is
-    /// verified, and it falls as more authors are verified. It reaches 0 when the combined weight of the verified authors is twice the number of required
-    /// confirmations.
+    /// Returns the vote weight, from 0 to 1, of an unverified author. An author is verified once its published outcomes have predicted what this peer observed
+    /// later. The weight is 1 while no author is verified, and it falls as more authors are verified. It reaches 0 when the total weight of the verified
+    /// authors is twice the number of confirmations that an author needs.
     /// </summary>
     public static double GetUnverifiedWitnessWeight(double verified, int confirmations) => Math.Clamp(1 - (verified / (2 * Math.Max(1, confirmations))), 0, 1);
 
     /// <summary>
-    /// Returns true if there is enough evidence to judge an author. The evidence can come from comparisons with this peer's own outcomes, or from enough
-    /// independent authors that agree with the author.
+    /// Returns true if there is enough evidence to judge an author. Either enough of the author's published outcomes have been compared with local
+    /// observations, or enough independent authors agree with those outcomes.
     /// </summary>
     public static bool HasEvidence(PeerEvidence record, int confirmations) =>
         record.Predictions.Count >= MinEvidence || record.Agreement.Count >= MinEvidence || IsConfirmed(record, confirmations);
 
     /// <summary>
-    /// Returns the factor that discounts an author whose agreement with this peer could be the result of copying this peer's outcomes. The factor is 1 if the
-    /// author has predicted outcomes in advance or is confirmed by other authors. Otherwise it is 0.5.
+    /// Returns the factor that reduces trust in an author that may only be copying this peer's published outcomes. The factor is 1 if the author has correctly
+    /// predicted outcomes before this peer observed them, or if other authors confirm the author. Otherwise the factor is 0.5.
     /// </summary>
     public static double GetVerificationFactor(PeerEvidence record, int confirmations) => IsVerified(record) || IsConfirmed(record, confirmations) ? 1 : 0.5;
 
-    /// <summary>Returns true if enough other authors agree with an author's published outcomes, and more of them agree than disagree.</summary>
+    /// <summary>
+    /// Returns true if enough other authors agree with an author's published outcomes. Those that agree must also outnumber those that disagree.
+    /// </summary>
     public static bool IsConfirmed(PeerEvidence record, int confirmations) =>
         record.Consensus.For >= confirmations && record.Consensus.For > record.Consensus.Against;
 
     /// <summary>
-    /// Returns true if an author has lied, or is contradicted by other authors or by this peer's own outcomes. Such an author does not get the provisional
-    /// trust weight that new authors can receive.
+    /// Returns true if an author has been caught lying, or if other authors or local observations contradict its published outcomes. Such an author does not
+    /// get the provisional trust weight that new authors can receive.
     /// </summary>
     public static bool IsDoubted(PeerEvidence record) =>
         record.LieDetectedAt is not null || record.Consensus.Against > record.Consensus.For || record.Agreement.UpperBound(Z) < 0.5;
 
     /// <summary>
-    /// Returns an author's raw trust score, max(0, 2·agreement − 1). The agreement is a conservative estimate of how often the author's outcomes match this
-    /// peer's own. If this peer has no outcomes to compare with, the consensus of other authors is used instead. A separate comparison of recent outcomes can
-    /// lower the score but never raise it.
+    /// Returns an author's raw trust score, based on a conservative estimate of how often its published outcomes match local observations. The score is 0 up to
+    /// a match rate of 50%, and rises linearly to 1 at 100%. If there are no local observations to compare with, the consensus of other authors is used
+    /// instead. A separate comparison of recent outcomes can lower the score but never raise it.
     /// </summary>
     public static double GetRawScore(PeerEvidence record, int confirmations, DateTimeOffset now)
     {
@@ -112,8 +117,9 @@ internal static class TrustRules
     }
 
     /// <summary>
-    /// Returns the raw score that an author needs for full trust weight, which is half of the median score. The threshold is relative because outcomes are
-    /// noisy, so even honest authors are sometimes wrong. The median is used so that a few authors cannot raise the threshold by copying this peer's outcomes.
+    /// Returns the raw trust score at which an author gets full trust weight. This threshold is half of the median score of the authors. It is relative because
+    /// outcomes are noisy, so even honest authors are sometimes wrong. Using the median prevents a few authors from raising the threshold by copying this
+    /// peer's outcomes to get high scores.
     /// </summary>
     /// <param name="rawScores">The raw scores of the authors that set the standard. Only positive scores are used.</param>
     public static double GetReferenceScore(IEnumerable<double> rawScores) =>

@@ -75,7 +75,7 @@ internal sealed class TrustTable
         );
     }
 
-    /// <summary>Returns how much the outcomes that a peer publishes count, from 0 to 1.</summary>
+    /// <summary>Returns the weight, from 0 to 1, that is given to the outcomes that a peer publishes.</summary>
     public double GetWeight(string peerId) =>
         peerId == _self ? 1
         : _rows.TryGetValue(peerId, out var row) ? row.Weight
@@ -90,13 +90,13 @@ internal sealed class TrustTable
         : _rows.TryGetValue(peerId, out var row) ? row.Earned
         : 0;
 
-    /// <summary>Returns how much an author's vote counts when authors are compared with each other, from 0 to 1.</summary>
+    /// <summary>Returns the weight, from 0 to 1, of an author's vote when authors judge each other's published outcomes.</summary>
     public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
 
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
     public double GetReputation(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : ProviderScore.Unknown;
 
-    /// <summary>Returns true if the peer has failed calls, negative ratings or false claims on record.</summary>
+    /// <summary>Returns true if there is a record of failed calls to the peer, negative ratings of it, or false claims by it.</summary>
     public bool HasNegativeEvidence(string peerId) => _rows.TryGetValue(peerId, out var row) && row.HasNegativeEvidence;
 
     /// <summary>Returns true if both tables have the same values for every peer.</summary>
@@ -107,8 +107,8 @@ internal sealed class TrustTable
         && _rows.All(r => other._rows.TryGetValue(r.Key, out var row) && row == r.Value);
 
     /// <summary>
-    /// Returns the three kinds of evidence that determine a provider's reputation: this peer's calls to it, its ratings, and the honesty of its published
-    /// outcomes. Old evidence is discounted, and each kind is capped.
+    /// Returns the three kinds of evidence that determine a provider's reputation. They are the results of calls to the provider, the ratings that it received,
+    /// and the honesty of its published outcomes. Old evidence counts less, and the influence of each kind is limited.
     /// </summary>
     public static (Tally Calls, Tally Ratings, Tally Replays) GetProviderEvidence(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now) =>
         (

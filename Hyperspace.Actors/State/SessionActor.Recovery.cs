@@ -47,8 +47,8 @@ internal sealed partial class SessionActor
     }
 
     /// <summary>
-    /// Starts a timeout for a direct payment, which is a payment that is not tied to a call. The timeout is needed only in a cluster. There the payment runs in
-    /// the process that hosts its channel, and that process can fail while this one keeps running.
+    /// Starts a timeout for a direct payment, which is a payment that is not tied to a call. The timeout is needed only in a cluster. In a cluster, the payment
+    /// may run in another process, which can fail while this session keeps running.
     /// </summary>
     private void WatchPayment(SessionEvents.AmountReserved reservation)
     {
@@ -64,8 +64,8 @@ internal sealed partial class SessionActor
         reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal);
 
     /// <summary>
-    /// Asks the gateway process whether the calls that were open when this session was recovered have ended. Polling is needed because a call's outcome may
-    /// have been sent to a process that no longer exists.
+    /// Polls for the end of the calls that were in progress when this session was restored from its journal. The query goes to the cluster's gateway process.
+    /// Polling is needed because a call's outcome may have been sent to a process that no longer exists.
     /// </summary>
     private void PollRecoveredCalls()
     {
@@ -86,7 +86,8 @@ internal sealed partial class SessionActor
     }
 
     /// <summary>
-    /// Stops this actor. Pending lookups of idempotency keys are first resent to the shard region, so that the session's next actor instance answers them.
+    /// Stops this actor. Some callers may still be waiting for the result of an idempotent operation. Their requests are first resent to the shard region, so
+    /// that the session's next actor instance answers them.
     /// </summary>
     private void HandOffWaitersAndStop()
     {

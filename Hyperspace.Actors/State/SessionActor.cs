@@ -14,10 +14,10 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.State;
 
 /// <summary>
-/// The persistent actor for one session. Each event is persisted before the reply is sent. The exception is an operation that costs nothing, which is persisted
-/// only when it ends. The actor never passivates while part of the budget is reserved, so a reservation found during recovery must have been interrupted by a
-/// crash. If nothing can have been paid for that reservation, it is released. Otherwise the actor asks the paying channel what was paid and completes the
-/// reservation accordingly. The actor also polls that channel about payments that may still be refunded.
+/// The persistent actor for one session. Each event is persisted before the reply is sent, except that a free operation is persisted only when it ends. The
+/// actor never passivates while part of the budget is reserved. An open reservation found during recovery therefore means that a crash interrupted its
+/// operation. If no payment can have been made for that operation, the reserved amount is released. Otherwise the actor asks the payment channel how much was
+/// paid, and charges the session that amount. The actor also polls the payment channel about payments that may still be refunded.
 /// </summary>
 internal sealed partial class SessionActor : JournaledActor, IWithTimers
 {
@@ -166,7 +166,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Saves a snapshot. Reservations for free operations are normally not in the journal yet. They are persisted first, because the snapshot includes them.
+    /// Saves a snapshot. The snapshot includes free operations that are still running, which are normally not journaled until they end. Their budget
+    /// reservations are therefore persisted first.
     /// </summary>
     private void TakeSnapshot()
     {

@@ -21,7 +21,7 @@ internal static class SessionEvents
         public string? IdempotencyKey { get; init; }
     }
 
-    /// <summary>A reserved amount was charged to the session. The operation cost <c>Step.Cost</c>, and the rest of the reservation was released.</summary>
+    /// <summary>An operation's cost, <c>Step.Cost</c>, was charged to the session. The rest of the amount reserved for the operation was released.</summary>
     public sealed record Committed(string ReservationId, TraceStep Step) : ISessionEvent
     {
         /// <summary>Whether the cost may still be refunded.</summary>
@@ -41,7 +41,9 @@ internal static class SessionEvents
         public bool MayHaveRun { get; init; }
     }
 
-    /// <summary>An event that restores an operation's lost result and corrects the operation's step in the session's trace.</summary>
+    /// <summary>
+    /// An event that restores the result of an operation after the result was lost. It also corrects the operation's entry in the session's trace.
+    /// </summary>
     public sealed record Restored(string IdempotencyKey, TraceStep Step, KeptAnswer Answer) : ISessionEvent;
 
     /// <summary>The session ended and accepts no more operations.</summary>

@@ -6,22 +6,24 @@ namespace Hyperspace.Actors.State;
 /// <summary>The size limits of a session. Byte counts refer to UTF-8.</summary>
 internal static class SessionLimits
 {
-    /// <summary>The maximum length, in characters, of an operation name or of a session, agent, reservation or channel id.</summary>
+    /// <summary>
+    /// The maximum length, in characters, of an operation name. The limit also applies to the ids of sessions, agents, reservations and channels.
+    /// </summary>
     public const int MaxNameLength = 256;
 
-    /// <summary>The maximum size of a session's context and of its result, in bytes.</summary>
+    /// <summary>The maximum size of a session's context text, in bytes. The same limit applies to the session's final result.</summary>
     public const int MaxContextBytes = 64 * 1024;
 
     /// <summary>The maximum number of steps in a session's trace, which is the list of its completed operations.</summary>
     public const int MaxSteps = 10_000;
 
-    /// <summary>The maximum number of reservations that can be open at the same time.</summary>
+    /// <summary>The maximum number of budget reservations that a session can have open at the same time.</summary>
     public const int MaxOpenReservations = 1024;
 
-    /// <summary>The maximum number of bytes that a trace stores for one input or output.</summary>
+    /// <summary>The maximum number of bytes of an operation's input or output that are stored in the session's trace.</summary>
     public const int MaxStepTextBytes = 16 * 1024;
 
-    /// <summary>The maximum number of bytes that a trace stores for one error.</summary>
+    /// <summary>The maximum number of bytes of an operation's error message that are stored in the session's trace.</summary>
     public const int MaxErrorBytes = 2 * 1024;
 
     /// <summary>
@@ -43,7 +45,8 @@ internal static class SessionLimits
     public const string OmittedPlaceholder = "[left out: the session's trace is full]";
 
     /// <summary>
-    /// Truncates a step to the limits. If its input and output still exceed <paramref name="remainingTextBytes"/> bytes, both are replaced with a placeholder.
+    /// Truncates the text of one step in the session's trace to the size limits. If the step's input and output still exceed
+    /// <paramref name="remainingTextBytes"/> bytes, both are replaced with a placeholder.
     /// </summary>
     public static TraceStep TruncateStep(TraceStep step, int remainingTextBytes)
     {

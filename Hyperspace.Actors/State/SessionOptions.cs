@@ -17,7 +17,7 @@ public sealed record SessionOptions
     /// <summary>The minimum number of events between two snapshots. Long sessions take snapshots less often.</summary>
     public int MinEventsPerSnapshot { get; init; } = 250;
 
-    /// <summary>The initial delay between polls of the paying channel while a payment's outcome is unknown. The delay doubles after each attempt.</summary>
+    /// <summary>The initial delay between polls of the payment channel while a payment's outcome is unknown. The delay doubles after each attempt.</summary>
     public TimeSpan InitialResolveDelay { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The maximum delay between polls for a payment's outcome.</summary>
@@ -25,7 +25,7 @@ public sealed record SessionOptions
 
     /// <summary>
     /// How long a session waits for a direct payment (one that is not tied to a call) before polling for its outcome. The time starts when the amount is
-    /// reserved. This setting applies only in a cluster, where a payment takes this long only if the process running it has failed.
+    /// reserved. This setting applies only in a cluster. The timeout expires only if the process that runs the payment has failed.
     /// </summary>
     public TimeSpan PaymentTimeout { get; init; } = TimeSpan.FromSeconds(75);
 }

@@ -25,8 +25,8 @@ internal sealed partial record SessionState
     public int CachedResultBytes { get; private init; }
 
     /// <summary>
-    /// The idempotency keys that have a cached outcome, from oldest to newest operation. This order makes it cheap to evict the oldest outcome, which happens
-    /// on every call in a long session.
+    /// The idempotency keys that have a cached outcome, ordered from the oldest operation to the newest. This order makes it cheap to evict the oldest outcome.
+    /// In a long session, every call causes such an eviction.
     /// </summary>
     private ImmutableSortedDictionary<int, string> CachedKeysByStep { get; init; } = ImmutableSortedDictionary<int, string>.Empty;
 

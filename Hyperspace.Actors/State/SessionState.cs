@@ -20,8 +20,8 @@ internal readonly record struct SessionDecision(ISessionEvent? Event, Refusal? R
 
 /// <summary>
 /// The immutable state of a session. <see cref="Decide"/> validates a command without side effects, and <see cref="Apply"/> applies an event without validating
-/// it. The invariant <c>Spent + Reserved ≤ Max</c> always holds. It is maintained by reserving an amount before each operation, and then either charging
-/// (committing) or releasing that amount.
+/// it. The spent and reserved amounts together never exceed the budget. To ensure this, an amount is reserved before each operation, and is afterward either
+/// charged (committed) or released.
 /// </summary>
 internal sealed partial record SessionState
 {
@@ -37,17 +37,17 @@ internal sealed partial record SessionState
     /// <summary>The total amount of the open reservations.</summary>
     public required Amount Reserved { get; init; }
 
-    /// <summary>The reservations that are neither committed nor released.</summary>
+    /// <summary>The budget reservations that have not yet been charged or released.</summary>
     public ImmutableDictionary<string, SessionEvents.AmountReserved> Open { get; init; } = ImmutableDictionary<string, SessionEvents.AmountReserved>.Empty;
 
-    /// <summary>The ids of committed and released reservations. Each has one step in <see cref="Trace"/>.</summary>
+    /// <summary>The ids of the budget reservations that have been charged or released. Each has one entry in <see cref="Trace"/>.</summary>
     public ImmutableHashSet<string> Completed { get; init; } = [];
 
     /// <summary>The completed operations, in order.</summary>
     public ImmutableList<TraceStep> Trace { get; init; } = [];
 
     /// <summary>
-    /// The charged operations that may still be refunded. Each entry names the channel to ask about the refund and gives the operation's index in
+    /// The operations that were charged but may still be refunded. Each entry holds the payment channel to poll for the refund, and the operation's index in
     /// <see cref="Trace"/>.
     /// </summary>
     public ImmutableDictionary<string, (string ChannelKey, int Step)> Refundable { get; init; } =
@@ -121,8 +121,8 @@ internal sealed partial record SessionState
             : new GuardVerdict(true, null, null, Remaining);
 
     /// <summary>
-    /// Returns the refund event for a payment status that the paying channel reported. Returns null if the refund is not decided yet or the status is
-    /// inconsistent with the session's records.
+    /// Returns the event that records a refund, based on the status that the payment channel reported. Returns null if the payee has not decided on the refund
+    /// yet, or if the status is inconsistent with the session's records.
     /// </summary>
     public SessionEvents.Refunded? DecideRefund(PaymentStatus payment) =>
         payment is { MayBeRefunded: false, Outcome: not PaymentOutcome.Unknown }

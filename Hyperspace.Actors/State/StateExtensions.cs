@@ -10,7 +10,9 @@ namespace Hyperspace.Actors.State;
 /// <summary>Extension methods that add sessions to the actor system.</summary>
 public static class StateExtensions
 {
-    /// <summary>Creates an id for a new session and marks its journal as empty, so that the session starts without a journal read.</summary>
+    /// <summary>
+    /// Creates an id for a new session. The id is registered as having no events yet, so that the session can start without reading the journal.
+    /// </summary>
     public static SessionId NewSessionId(this ActorSystem system)
     {
         var id = new SessionId($"ses_{Guid.CreateVersion7():N}");
@@ -19,8 +21,9 @@ public static class StateExtensions
     }
 
     /// <summary>
-    /// Registers the shard region for sessions as <see cref="ActorKeys.Sessions"/>. After a crash, a session asks <see cref="ActorKeys.PayerChannels"/> what
-    /// was paid for its open reservations. That actor can be registered after this call. Requires a <see cref="TimeProvider"/> service.
+    /// Registers the shard region for sessions as <see cref="ActorKeys.Sessions"/>. After a crash, a session asks the <see cref="ActorKeys.PayerChannels"/>
+    /// actor how much was paid for its interrupted operations. That actor does not have to be registered before this method is called. Requires a
+    /// <see cref="TimeProvider"/> service.
     /// </summary>
     public static AkkaConfigurationBuilder WithSessions(this AkkaConfigurationBuilder builder, SessionOptions? options = null) =>
         builder

@@ -12,8 +12,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// Executes the steps of a task. Each attempt at a step selects a worker and calls it with an idempotency key that is unique to the attempt. Repeating that
-/// call therefore never runs the work twice.
+/// Executes the steps of a task. For each attempt at a step, the executor selects a worker and calls it. The call has an idempotency key that is unique to the
+/// attempt, so repeating the call never runs the work twice.
 /// </summary>
 internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
 {
@@ -74,7 +74,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
         }
     }
 
-    /// <summary>Calls the worker of a started step, or retrieves the outcome if the call was already made.</summary>
+    /// <summary>Calls the worker that was selected for a step. If the call was already made, retrieves its outcome instead.</summary>
     public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker)
     {
         var (remaining, limit) = (GetRemainingTime(state), GetCostLimit(state, step));
@@ -92,7 +92,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
     }
 
     /// <summary>
-    /// Runs a started step's nested plan as a subtask and waits for the outcome. If the subtask already exists, waits for it instead of starting another.
+    /// Runs the plan that is nested in a step as a subtask, and waits for the outcome. If the subtask already exists, waits for it instead of starting another.
     /// </summary>
     public async Task<Reply<TaskView>> RunSubtaskAsync(TaskState state, StepState step)
     {
@@ -131,8 +131,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
 
     /// <summary>
     /// Returns the maximum amount that a step may spend. A step without its own budget can normally use the task's whole remaining budget, because the session
-    /// checks the worker's price. A step that runs a nested plan has no known price. For such a step, 10% of the remaining budget is held back for later steps,
-    /// and the rest is divided equally among the unfinished steps.
+    /// checks the worker's price before paying. A step that runs a nested plan has no known price, so it gets only a share. That share is 90% of the remaining
+    /// budget, divided by the number of unfinished steps. The other 10% is held back for later steps.
     /// </summary>
     private static Amount GetCostLimit(TaskState state, StepState step)
     {

@@ -18,9 +18,9 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// The persistent actor for one task. <see cref="TaskExecution"/> decides what to do next, and the actor performs those actions and tracks subscribers. The
-/// start of each step is persisted before the step is executed. After a crash, a started step is resumed with its original idempotency key, so the step is not
-/// run or charged again.
+/// The persistent actor for one task. <see cref="TaskExecution"/> decides which actions to take next. The actor performs those actions and tracks the callers
+/// that are waiting for or watching the task. The start of each step is persisted before the step is executed. After a crash, a started step is resumed with
+/// its original idempotency key, so the step is not run or charged again.
 /// </summary>
 internal sealed class TaskActor : JournaledActor, IWithTimers
 {
@@ -134,7 +134,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void Apply(ITaskEvent evt) => _execution = _execution.Apply(evt);
 
-    /// <summary>Makes the given execution state the current one, and performs the actions that it has queued.</summary>
+    /// <summary>Stores the new state of the task's state machine, and performs the actions that the state machine has queued.</summary>
     /// <param name="decided">The state after the decision.</param>
     /// <param name="waiter">A caller that waits for the final view once the decision is persisted, and receives the refusal if the write fails.</param>
     private void Execute(TaskExecution decided, IActorRef? waiter = null)

@@ -9,8 +9,9 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// Manages a task's budget. The budget is first reserved in the paying session, which is the session that requested the task. The task then spends the budget
-/// in a session of its own. Once the cost of every step is known, the total is charged to the paying session. Every method is safe to retry after a crash.
+/// Manages a task's budget, which involves two sessions. The paying session is the one that requested the task, and the whole budget is first reserved there.
+/// The task then makes its payments in a separate session of its own. Once the cost of every step is known, the total is charged to the paying session. Every
+/// method is safe to retry after a crash.
 /// </summary>
 internal sealed class TaskBudget(TaskServices services)
 {
@@ -19,7 +20,8 @@ internal sealed class TaskBudget(TaskServices services)
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Fills in a request's budget and ancestor tasks from the session that pays for the task. Returns the updated request or a <see cref="Refusal"/>.
+    /// Completes a task request with values from the session that pays for the task: the default budget and the list of ancestor tasks. Returns the updated
+    /// request or a <see cref="Refusal"/>.
     /// </summary>
     public async Task<Reply<TaskRequest>> ResolveBudgetAsync(TaskRequest request)
     {
@@ -39,19 +41,22 @@ internal sealed class TaskBudget(TaskServices services)
         return request with { Budget = request.Budget ?? session.Budget.Remaining, Lineage = lineage, IsShared = request.IsShared && !lineage.IsPrivate };
     }
 
-    /// <summary>Creates the command that reserves a task's budget in the paying session. Returns null if the task has no paying session.</summary>
+    /// <summary>Creates the command that reserves a task's budget in the session that pays for the task. Returns null if there is no such session.</summary>
     public static SessionCommands.Reserve? CreateReserveCommand(TaskEvents.Begun begun) =>
         begun.Request.SessionId is { } payer
             ? new SessionCommands.Reserve(payer, begun.Id.Value, begun.Budget, GetOperationName(begun.Request), TaskCommands.ChannelPrefix + begun.Id)
             : null;
 
-    /// <summary>Creates the command that begins the task's own session. That session holds the task's budget, and local agents work in it.</summary>
+    /// <summary>
+    /// Creates the command that begins the task's own session. That session holds the task's budget, and agents on this peer use it while they work on the
+    /// task.
+    /// </summary>
     public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun) =>
         new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)));
 
     /// <summary>
-    /// Creates the command that charges a task's cost to the paying session and releases the rest of the reserved budget. Returns null if the task has no
-    /// paying session.
+    /// Creates the command that charges a task's cost to the session that pays for the task. The command also releases the rest of the reserved budget. Returns
+    /// null if there is no such session.
     /// </summary>
     /// <param name="begun">The event that began the task.</param>
     /// <param name="spent">The total cost of the task.</param>
@@ -60,8 +65,8 @@ internal sealed class TaskBudget(TaskServices services)
         begun.Request.SessionId is { } payer ? new SessionCommands.Commit(payer, begun.Id.Value, spent, step) : null;
 
     /// <summary>
-    /// Reserves the budget in the paying session and begins the task's own session. Returns null on success, or the refusal. Nothing is spent until both
-    /// sessions have replied.
+    /// Reserves the task's budget in the session that pays for the task, and begins a separate session for the task's own spending. Returns null on success, or
+    /// the refusal. Nothing is spent until both sessions have replied.
     /// </summary>
     public async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
@@ -72,8 +77,8 @@ internal sealed class TaskBudget(TaskServices services)
     }
 
     /// <summary>
-    /// Waits until all of the task's payments have finished, and then charges the task's total cost to the paying session. Before charging, it also waits a
-    /// limited time for failed calls to be refunded.
+    /// Waits until all of the task's payments have finished, and then charges the total cost to the session that pays for the task. Before charging, this
+    /// method also waits a limited time for failed calls to be refunded.
     /// </summary>
     /// <param name="state">The state of the ended task.</param>
     /// <param name="onDelayed">Called each time settlement has to wait.</param>

@@ -74,7 +74,7 @@ public static class TasksExtensions
             );
     }
 
-    /// <summary>Creates an id for a new task and marks its journals as empty, so that the task starts without a journal read.</summary>
+    /// <summary>Creates an id for a new task. The id is registered as having no events yet, so that the task can start without reading the journal.</summary>
     public static TaskId NewTaskId(this ActorSystem system)
     {
         var id = new TaskId($"task_{Guid.CreateVersion7():N}");

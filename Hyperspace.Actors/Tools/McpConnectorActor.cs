@@ -16,8 +16,8 @@ internal static class McpConnectorCommands
     public sealed record Retain(McpServerSpec Spec);
 
     /// <summary>
-    /// A message that tells the connector that the registry refused an MCP server's registration. The connector returns the server's connection to its last
-    /// persisted state.
+    /// A message that tells the connector that the tool registry refused to register an MCP server. The connector then undoes any connection changes that it
+    /// made for that registration.
     /// </summary>
     public sealed record Release(string Key);
 
@@ -26,8 +26,8 @@ internal static class McpConnectorCommands
 }
 
 /// <summary>
-/// Manages the MCP server connections for its parent actor, the tool registry. It starts registered servers and asks new servers for their tools. Every tool
-/// list is forwarded to the registry, which decides which tools to offer. The number of concurrent registrations is limited.
+/// Manages the MCP server connections for its parent actor, the tool registry. This actor starts registered servers and asks new servers for their tools. Every
+/// tool list is forwarded to the registry, which decides which tools to offer. The number of concurrent registrations is limited.
 /// </summary>
 internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 {
@@ -139,8 +139,8 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Passes a connected server's tools to the registry. If the registration command did not select any tools, replies with the names of the available tools
-    /// instead.
+    /// Passes the tools of a newly connected MCP server to the registry. If the client did not select any tools to register, replies with the names of the
+    /// available tools instead.
     /// </summary>
     private void OnConnected(Connected connected)
     {

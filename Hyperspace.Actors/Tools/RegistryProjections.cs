@@ -6,8 +6,8 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// Updates everything that is derived from the tool registry's journal. This includes the tool catalog, the read-only copies on cluster members, and the
-/// capability search index. It also includes the record that advertises this peer's tools to other peers.
+/// Keeps the data that is derived from the tool registry up to date. This data includes the tool catalog, the registry's read-only copies on cluster members,
+/// and the search index. It also includes the record that advertises this peer's tools to other peers.
 /// </summary>
 /// <param name="catalog">The registry state exposed to other threads.</param>
 /// <param name="updateReadCopies">Copies the catalog to the cluster members, or null if there is no cluster.</param>
@@ -37,7 +37,10 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateRea
         }
     }
 
-    /// <summary>Publishes the new state after all events of a command have been persisted.</summary>
+    /// <summary>
+    /// Updates the data that is derived from the tool registry, and advertises the changed tools to other peers. Called after all events of a command have been
+    /// persisted.
+    /// </summary>
     public void OnChanged(ToolRegistryState state)
     {
         UpdateProjections(state);

@@ -57,7 +57,9 @@ internal sealed class ToolRegistryActor : JournaledActor
         );
     }
 
-    /// <summary>The refusal that is returned when a change cannot be persisted. It is also returned while the registry restarts after such a failure.</summary>
+    /// <summary>
+    /// The refusal that is returned when a change cannot be persisted. The same refusal is returned while the registry restarts after such a failure.
+    /// </summary>
     public static Refusal JournalFailed { get; } =
         new(
             ErrorCodes.JournalFailed,

@@ -74,8 +74,8 @@ public static class ToolsExtensions
             .WaitForRecovery<ActorKeys.Tools>(new ToolCommands.List(), "this peer has no tools");
 
     /// <summary>
-    /// Starts the listener that this peer's follower processes connect to in order to run tools. If the listen address is unavailable, the peer still starts,
-    /// and all tools run in this process.
+    /// Starts listening for connections from this peer's follower processes, which can run tools on behalf of this process. If the listen address is
+    /// unavailable, the peer still starts, and all tools run in this process.
     /// </summary>
     private static StandbyListener? Listen(ActorSystem system, PeerServices peer, StandbyProcesses processes, ProcessStatus status)
     {

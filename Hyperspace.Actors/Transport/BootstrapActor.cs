@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Keeps this peer connected to the network. The actor dials the bootstrap peers at startup, and redials any disconnected bootstrap peer with backoff. It also
-/// dials the peers that were saved before the last restart, until each has been reached once. Failures to reach saved peers are not logged. All saved peers are
-/// dialed again when the last connection closes. The backoff is reset when this machine's network address changes.
+/// Keeps this peer connected to the network. The actor dials the bootstrap peers at startup, and redials any disconnected bootstrap peer with backoff. The
+/// backoff is reset when this machine's network address changes. The actor also dials the peers that were saved before the last restart, until each has been
+/// reached once. Failures to reach these saved peers are not logged. If this peer loses all its connections, all saved peers are dialed again.
 /// </summary>
 internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 {
@@ -188,8 +188,8 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 }
 
 /// <summary>
-/// The delay between checks of the bootstrap peers. While any of them is unreachable, the delay starts at 1 s and doubles up to 60 s. While all are connected,
-/// the delay is 10 s.
+/// The delay between checks of the connections to the bootstrap peers. While any bootstrap peer is unreachable, the delay starts at 1 s and doubles up to 60 s.
+/// While all are connected, the delay is 10 s.
 /// </summary>
 /// <param name="Delay">The delay before the next check.</param>
 /// <param name="Failures">The number of consecutive rounds in which a dial failed.</param>

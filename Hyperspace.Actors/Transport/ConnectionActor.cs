@@ -141,8 +141,8 @@ internal sealed class ConnectionActor : HandlerActor
     }
 
     /// <summary>
-    /// Tracks the connected peers and notifies the actor of changes. At most one notification is in the actor's mailbox at a time. On each notification, the
-    /// actor reads the current set of peers, so it needs no message per change.
+    /// Tracks the connected peers and notifies the actor of changes. At most one notification is in the actor's mailbox at a time. One notification can cover
+    /// many changes, because the actor responds by reading the current set of peers.
     /// </summary>
     private sealed class Observer(IActorRef actor) : ISwitchObserver
     {

@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.ContentRouting;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Lets other actors use the DHT. Commands run as concurrent queries, each with a timeout. This actor is supervised by <see cref="DhtGuardian"/>. The libp2p
-/// library stores and republishes provider records and values, even while this actor is stopped.
+/// Lets other actors use the DHT. Commands run as concurrent queries, each with a timeout. This actor is supervised by <see cref="DhtGuardian"/>. DHT values
+/// and provider records are stored by the libp2p library, which keeps republishing them even while this actor is stopped.
 /// </summary>
 internal sealed class DhtActor : HandlerActor
 {

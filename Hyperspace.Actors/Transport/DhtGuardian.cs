@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Supervises a <see cref="DhtActor"/>. In-flight queries fail with a refusal when the actor stops. Provider records survive, because the libp2p library stores
-/// them.
+/// Supervises a <see cref="DhtActor"/>. If that actor stops, its running queries fail with a refusal. The DHT's provider records are not lost, because the
+/// libp2p library stores them.
 /// </summary>
 internal sealed class DhtGuardian : Guardian
 {

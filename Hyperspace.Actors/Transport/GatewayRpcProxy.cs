@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Transport;
 /// </summary>
 internal static class GatewayRpcProxy
 {
-    /// <summary>Registers the gateway's handler that makes RPC calls on behalf of members.</summary>
+    /// <summary>Registers the handler with which the gateway process makes RPC calls on behalf of cluster members.</summary>
     public static void Serve(PeerCluster cluster, IRpc rpc) =>
         cluster.Inbound.HandleUnary<CallPeer, PeerAnswer>(
             async (call, stop) =>
@@ -21,7 +21,7 @@ internal static class GatewayRpcProxy
                 )
         );
 
-    /// <summary>Returns a delegate that a member uses to make RPC calls through the gateway.</summary>
+    /// <summary>Returns the delegate that a cluster member uses to make RPC calls through the gateway process.</summary>
     public static UnaryCall CreateClient(ActorSystem system)
     {
         var cluster = PeerCluster.For(system)!;

@@ -7,8 +7,8 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// The base class for supervisors that keep one child actor running. The supervisor holds the state that the child needs after a restart. A child that crashes
-/// is restarted and keeps its mailbox. A child that stops is recreated. In both cases, the supervisor restores the child's state. The underlying connections
-/// and streams are not affected.
+/// is restarted and keeps its mailbox. A child that stops is recreated. In both cases, the supervisor restores the child's state. Network connections and
+/// streams stay open throughout.
 /// </summary>
 internal abstract partial class Guardian : HandlerActor, IWithTimers
 {
@@ -76,8 +76,8 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Forwards a command to the child if it is running, and otherwise drops the command. Use this method for commands that <see cref="RestoreState"/> replays
-    /// anyway when the child starts again.
+    /// Forwards a command to the child actor, or drops the command if the child is not running. Use this method only for commands that
+    /// <see cref="RestoreState"/> sends again when the child restarts.
     /// </summary>
     protected void ForwardIfRunning(object command) => _child?.Forward(command);
 
@@ -86,7 +86,7 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
     [LoggerMessage(EventId = 2102, Level = LogLevel.Warning, Message = "The {Actor} actor stopped and is being restarted.")]
     private partial void LogStopped(string actor);
 
-    /// <summary>Sent by the child to report that it restarted and lost its state.</summary>
+    /// <summary>A message in which the child actor tells its supervisor that it restarted and lost its state.</summary>
     public sealed record Restarted
     {
         /// <summary>The singleton instance.</summary>

@@ -6,15 +6,26 @@ namespace Hyperspace.Actors.Transport;
 /// </summary>
 internal static class LightLimits
 {
-    /// <summary>The light profile's value for <c>SwitchLimits.HighWater</c>. A light peer needs few neighbors.</summary>
+    /// <summary>
+    /// The number of connections above which a peer started with <c>--profile light</c> begins closing connections. Such a peer needs few neighbors. Overrides
+    /// <c>SwitchLimits.HighWater</c>.
+    /// </summary>
     public const int HighWater = 48;
 
-    /// <summary>The light profile's value for <c>SwitchLimits.LowWater</c>.</summary>
+    /// <summary>
+    /// The number of connections that a peer started with <c>--profile light</c> keeps when it closes excess connections. Overrides
+    /// <c>SwitchLimits.LowWater</c>.
+    /// </summary>
     public const int LowWater = 32;
 
-    /// <summary>The light profile's value for <c>SwitchLimits.MaxKnownPeers</c>.</summary>
+    /// <summary>
+    /// The maximum number of entries in the peer store when running with <c>--profile light</c>. Overrides <c>SwitchLimits.MaxKnownPeers</c>.
+    /// </summary>
     public const int MaxKnownPeers = 1024;
 
-    /// <summary>The light profile's value for <c>GossipSubLimits.MaxHistoryBytes</c>. A light peer forwards few messages.</summary>
+    /// <summary>
+    /// The maximum size of the gossip message cache when running with <c>--profile light</c>, in bytes. A small cache is enough, because such a peer forwards
+    /// few messages. Overrides <c>GossipSubLimits.MaxHistoryBytes</c>.
+    /// </summary>
     public const long MaxHistoryBytes = 8 << 20;
 }

@@ -11,8 +11,8 @@ namespace Hyperspace.Actors.Transport;
 internal static class LightNetwork
 {
     /// <summary>
-    /// Returns the GossipSub parameters for a profile. With the light profile, a peer has two neighbors per topic mesh instead of six. It therefore receives
-    /// each message about twice and forwards it at most once.
+    /// Returns the GossipSub parameters for a peer profile. With <c>--profile light</c>, a peer has two mesh neighbors per topic instead of six. Such a peer
+    /// receives each message about twice and forwards each message at most once.
     /// </summary>
     public static GossipSubParameters GetGossipParameters(PeerProfile profile) =>
         profile != PeerProfile.Light
@@ -28,7 +28,7 @@ internal static class LightNetwork
                 MaxHistoryBytes = LightLimits.MaxHistoryBytes,
             };
 
-    /// <summary>Returns the switch options, with lower connection limits for the light profile.</summary>
+    /// <summary>Returns the options for the libp2p switch. The connection limits are lowered if the peer runs with <c>--profile light</c>.</summary>
     public static SwitchOptions ApplyConnectionLimits(SwitchOptions options, PeerProfile profile) =>
         profile != PeerProfile.Light
             ? options

@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Makes this peer reachable by other peers. AutoNAT determines whether other peers can dial this peer directly. If they cannot, they connect through relays.
-/// Multicast DNS announces this peer on the local network. With the Relay profile, this peer also relays connections for other peers.
+/// Makes this peer reachable by other peers. AutoNAT determines whether other peers can dial this peer directly. If direct dials fail, other peers connect
+/// through relays. Multicast DNS announces this peer on the local network. If this peer runs with the Relay profile, it also relays connections for other
+/// peers.
 /// </summary>
 internal sealed class PeerReachability : IAsyncDisposable
 {

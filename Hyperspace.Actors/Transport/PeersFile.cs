@@ -4,7 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Stores <see cref="RecentPeers"/> in the data directory. Storage is best effort, because a peer can run without the file.</summary>
+/// <summary>
+/// Stores the list of recently connected peers (<see cref="RecentPeers"/>) in the data directory. Storage is best effort, because this peer can run without the
+/// file.
+/// </summary>
 internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory loggers)
 {
     /// <summary>The name of the text file, which contains one multiaddr per line.</summary>

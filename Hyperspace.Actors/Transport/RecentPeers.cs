@@ -7,15 +7,15 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// The peers that this peer was recently connected to, newest first. The list is used to rejoin the network without a bootstrap peer, and holds at most
-/// <see cref="MaxPeers"/> entries. An entry is skipped after <see cref="MaxFailures"/> failed dials. It is removed only once some other peer has been reached,
-/// because until then this machine is probably offline.
+/// <see cref="MaxPeers"/> entries. An entry is skipped after <see cref="MaxFailures"/> failed dials. While no peer is reachable, this machine is probably
+/// offline. A failing entry is therefore removed only after a connection to some other peer succeeds.
 /// </summary>
 internal sealed record RecentPeers
 {
     /// <summary>The maximum number of peers to store.</summary>
     public const int MaxPeers = 32;
 
-    /// <summary>The maximum number of consecutive failed dials per peer.</summary>
+    /// <summary>The number of consecutive failed dials after which a saved peer is skipped.</summary>
     public const int MaxFailures = 5;
 
     /// <summary>The maximum number of bytes to read from the file.</summary>
@@ -48,8 +48,8 @@ internal sealed record RecentPeers
     public string ToText() => new StringBuilder().AppendJoin('\n', Addresses).Append('\n').ToString();
 
     /// <summary>
-    /// Returns the addresses that have not been reached since startup and have not failed too often. If no peer is connected, returns all addresses, because
-    /// the earlier failures probably mean that this machine was offline.
+    /// Returns the saved addresses that should be dialed. Addresses that were already reached since startup, or that failed too often, are skipped. If no peer
+    /// is connected, returns all addresses, because the earlier failures probably mean that this machine was offline.
     /// </summary>
     public IReadOnlyList<Multiaddr> GetAddressesToDial(IReadOnlySet<PeerId> connected) =>
         [.. Peers.Where(p => connected.Count == 0 || (!p.Reached && p.Failures < MaxFailures && !connected.Contains(p.Peer))).Select(p => p.Address)];
@@ -61,7 +61,10 @@ internal sealed record RecentPeers
         return at < 0 ? this : this with { Peers = Peers.SetItem(at, Peers[at] with { Failures = Peers[at].Failures + 1 }) };
     }
 
-    /// <summary>Moves the connected peers to the front. Peers that failed too often are removed, and the oldest entries beyond the limit are evicted.</summary>
+    /// <summary>
+    /// Moves the connected peers to the front of the list. Peers whose dials failed too often are removed. If the list is then too long, its oldest entries are
+    /// evicted.
+    /// </summary>
     public RecentPeers RecordConnected(IEnumerable<Multiaddr> addresses)
     {
         var reached = addresses

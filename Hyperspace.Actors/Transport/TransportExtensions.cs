@@ -92,8 +92,8 @@ public static class TransportExtensions
         );
 
     /// <summary>
-    /// Joins the network and keeps this peer connected, using the bootstrap peers and the peers saved before the last restart. Call this method last, so that
-    /// this peer is ready to serve when other peers discover it.
+    /// Joins the network and keeps this peer connected, by dialing the bootstrap peers and the peers saved before the last restart. Call this method last, so
+    /// that this peer can already serve requests when other peers discover it.
     /// </summary>
     public static AkkaConfigurationBuilder WithBootstrap(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(

@@ -4,9 +4,9 @@ using System.Text.Json;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. The agent needs no changes. The
-/// agent card is published unmodified, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister
-/// to withdraw the agent.
+/// Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. An existing agent works without
+/// modification. The agent card is published as is, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use
+/// tool.unregister to withdraw the agent.
 /// </summary>
 /// <param name="AgentCard">
 /// The agent card (A2A 1.0 or 0.3), the URL of the card, or the URL of the agent. If the card contains no endpoint address, the agent can be discovered but not
@@ -28,7 +28,8 @@ public sealed record BridgeAnnounceA2AAgent(
 ) : IRequest<AnnouncedAgent>;
 
 /// <summary>
-/// Returns the card of an A2A agent announced by any peer. To identify the announcing peer, use the provider field of the result, not the contents of the card.
+/// Returns the card of an A2A agent announced by any peer. The provider field of the result identifies the peer that announced the agent. Do not rely on the
+/// card's contents for that information.
 /// </summary>
 /// <param name="ToolId">The agent's tool ID, as returned by tool.discover or matrix.search.</param>
 [Method("bridge.agentCard"), Repeatable]

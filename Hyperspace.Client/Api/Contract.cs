@@ -30,8 +30,8 @@ public sealed class RepeatableAttribute : Attribute;
 public sealed class IdempotencyKeyAttribute : Attribute;
 
 /// <summary>
-/// Lets a client pass an earlier API result, unchanged, where this record is expected. The attribute lists the accepted result types. Any of their fields that
-/// this record does not define are ignored.
+/// Lets a client pass the result of an earlier API call, unchanged, in place of this record. The attribute lists the accepted result types. Fields of the
+/// result that this record does not define are ignored.
 /// </summary>
 /// <param name="answers">The result types that may be passed back.</param>
 [AttributeUsage(AttributeTargets.Class)]

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>A result that is a list by default, or a record if the request asked for more detail.</summary>
+/// <summary>A result that is either a list or a record. It is a list by default, and a record if the request asked for more detail.</summary>
 /// <typeparam name="TList">The list type.</typeparam>
 /// <typeparam name="TRecord">The record type.</typeparam>
 [JsonConverter(typeof(EitherConverter))]

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// A positive or negative amount that may exceed the range of a decimal. The amount is normally serialized as a JSON number. If that could lose precision, the
-/// amount is serialized as a string instead. The string contains an integer count of the smallest unit (wei, or millionths of the currency unit).
+/// A positive or negative amount that may exceed the range of a decimal. The amount is serialized as a JSON number, or as a string if a number could lose
+/// precision. A string always contains a whole number of the currency's smallest unit: wei, or millionths of a unit.
 /// </summary>
 /// <param name="Text">The digits of the amount.</param>
 /// <param name="IsText">Whether the amount is serialized as a JSON string instead of a number.</param>

@@ -81,7 +81,10 @@ public sealed record RunStep(
     string? Error = null
 );
 
-/// <summary>Suggests goals to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes fail.</summary>
+/// <summary>
+/// Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes
+/// fail.
+/// </summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Limit">The maximum number of goals to return.</param>
 [Method("selfImproving.curriculum"), Repeatable]
@@ -96,8 +99,8 @@ public sealed record SelfImprovingQuery([MaxLength(64)] string TaskType, JsonEle
     : IRequest<IReadOnlyList<Run>>;
 
 /// <summary>
-/// Returns a run by its trajectory ID. If the stored run is truncated and the full parameter is true, fetches the complete run from its author or a connected
-/// peer.
+/// Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true to fetch the complete run from
+/// its author or from a connected peer.
 /// </summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="TrajectoryId">The trajectory ID: 64 lowercase hex digits.</param>
@@ -123,7 +126,7 @@ public sealed record LearningReflect(
 [Method("learning.follow"), Repeatable]
 public sealed record LearningFollow([MaxLength(64)] string TaskType) : IRequest<FollowedTaskType>;
 
-/// <summary>Lists the task types that this peer or its connected peers follow, best match first.</summary>
+/// <summary>Lists the task types that this peer or its connected peers subscribe to. The types that best match the query come first.</summary>
 /// <param name="Query">A natural-language description of the task. If omitted, all task types match.</param>
 /// <param name="Limit">The maximum number of task types to return.</param>
 [Method("learning.taskTypes"), Repeatable]
@@ -136,7 +139,7 @@ public sealed record LearningPlaybook([MaxLength(64)] string TaskType) : IReques
 
 /// <summary>
 /// Returns playbook advice, example runs and notes to use in the next run. Also subscribes this peer to the task type. Pass the returned contextId to
-/// selfImproving.recordTrajectory, so that the peer can learn whether this context helped.
+/// selfImproving.recordTrajectory, so that this peer can learn whether the advice and examples helped.
 /// </summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Input">The input of the next run.</param>
@@ -240,7 +243,7 @@ public sealed record PracticeGoal(string Goal, string Input, double SuccessRate,
 /// <param name="Bullets">The bullets, best first.</param>
 public sealed record PlaybookBullets(IReadOnlyList<Bullet> Bullets);
 
-/// <summary>A playbook entry: one sentence of advice with its usage counters.</summary>
+/// <summary>A playbook entry: one sentence of advice, with counts of how often it was helpful or harmful.</summary>
 /// <param name="Id">The bullet ID, which is the same on every peer.</param>
 /// <param name="Section">The playbook section, such as "tools" or "pitfalls".</param>
 /// <param name="Text">The advice, as one sentence.</param>

@@ -37,30 +37,31 @@ public sealed record LedgerStatement(
 public sealed record LedgerAudit([MaxLength(240)] string? Account = null) : IRequest<Audit>;
 
 /// <summary>
-/// Lists the settlements that this peer issued or received, and reports whether they agree. A settlement states a peer's net debts with other peers for one
-/// period (round).
+/// Lists the settlements that this peer issued or received. A settlement is a peer's statement of its net debts with other peers for one period (round). The
+/// result also shows whether the two sides of each debt report the same amount.
 /// </summary>
 /// <param name="Round">Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.</param>
 [Method("ledger.settlements"), Repeatable]
 public sealed record LedgerSettlements([MaxLength(32)] string? Round = null) : IRequest<Settlements>;
 
 /// <summary>
-/// Ends the current settlement period (round) immediately and publishes this peer's settlement for it. Rounds also end automatically on a schedule.
+/// Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically
+/// on a schedule.
 /// </summary>
 [Method("ledger.closeRound")]
 public sealed record LedgerCloseRound : IRequest<Settlement>;
 
 /// <summary>
-/// Returns how much more another peer may spend on credit with this peer, per currency. Debts in opposite directions offset each other. The same figures are
-/// reported to the other peer.
+/// Returns the remaining credit that this peer extends to another peer, per currency. Any amount that this peer owes is deducted from the other peer's debt.
+/// The other peer is shown the same figures.
 /// </summary>
 /// <param name="Peer">The ID of the other peer.</param>
 [Method("ledger.credit"), Repeatable]
 public sealed record LedgerCredit([MaxLength(240)] string Peer) : IRequest<IReadOnlyList<Credit>>;
 
 /// <summary>
-/// Sets another peer's credit limit: the amount that the other peer may owe this peer without funds in escrow. The deposits of existing channels are not
-/// affected.
+/// Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The deposits of existing channels are
+/// not affected.
 /// </summary>
 /// <param name="Peer">The ID of the other peer.</param>
 /// <param name="Limit">The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies.</param>
@@ -69,7 +70,7 @@ public sealed record LedgerCredit([MaxLength(240)] string Peer) : IRequest<IRead
 public sealed record LedgerLimit([MaxLength(240)] string Peer, decimal? Limit = null, [CurrencyCode] string Currency = "USDC")
     : IRequest<IReadOnlyList<Credit>>;
 
-/// <summary>Records a payment that this peer received outside a payment channel. The payment reduces the other peer's debt.</summary>
+/// <summary>Records a payment that this peer received outside a payment channel. The payment reduces the payer's debt to this peer.</summary>
 /// <param name="Peer">The ID of the peer that paid.</param>
 /// <param name="Amount">The amount received.</param>
 /// <param name="Currency">The currency of the amount.</param>
@@ -183,14 +184,14 @@ public sealed record Settlements(IReadOnlyList<Settlement> Own, IReadOnlyList<Se
 /// <param name="Lines">The settlement lines, one per counterparty and currency.</param>
 public sealed record Settlement(string PeerId, string Round, bool Published, IReadOnlyList<SettlementLine> Lines);
 
-/// <summary>The net debt between the issuer of a settlement and one counterparty.</summary>
+/// <summary>One line of a settlement statement: the net debt between the peer that issued the statement and one other peer.</summary>
 /// <param name="Counterparty">The peer ID of the counterparty.</param>
 /// <param name="Currency">The currency of the amounts.</param>
 /// <param name="Net">The net amount for this round: positive if the counterparty owes it, negative if the counterparty is owed it.</param>
 /// <param name="Position">The cumulative net amount over all rounds up to and including this round.</param>
 public sealed record SettlementLine(string Counterparty, string Currency, ExactNumber Net, ExactNumber Position);
 
-/// <summary>A comparison of what two peers each report that they owe one another for one settlement period (round).</summary>
+/// <summary>A comparison of two peers' statements of the debt between them, for one settlement period (round).</summary>
 /// <param name="Round">The round ID.</param>
 /// <param name="PeerId">The ID of the first peer.</param>
 /// <param name="Counterparty">The ID of the second peer.</param>

@@ -3,8 +3,8 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Searches all tools, skills and agents known to this peer. Results are ranked by matching words, similar spelling, and outcomes reported across the network
-/// for similar tasks.
+/// Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for
+/// similar tasks across the network.
 /// </summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Types">The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.</param>
@@ -36,8 +36,8 @@ public sealed record MatrixRegister(
 public sealed record MatrixUnregister([AllowedValues("skill", "agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
 
 /// <summary>
-/// Votes on a search result. The vote is gossiped and affects the search rankings of all peers, including this one. A vote on one of this peer's own tools,
-/// skills or agents affects only this peer's rankings.
+/// Votes on a search result. The vote is gossiped and affects the search rankings of all peers, including this one. A vote for or against this peer's own tool,
+/// skill or agent affects only this peer's rankings.
 /// </summary>
 /// <param name="Vote">The vote: 1 if the result was useful, or -1 if it was not.</param>
 /// <param name="Id">The capability ID, as returned by matrix.search. Pass either id or result.</param>

@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Stores a note in the distributed memory. Returns after two other peers have written the note to disk. If fewer than two are available, waits only for those.
-/// The copies field of the result is the number of peers that store the note, including this peer.
+/// Stores a note in the distributed memory. Returns after two other peers have written the note to disk. If fewer than two other peers are available, waits
+/// only for the available ones. The "copies" field of the result is the number of peers that store the note, including this peer.
 /// </summary>
 /// <param name="Content">The content of the note. A value that is not a string is stored as JSON text.</param>
 /// <param name="SessionId">The ID of the session to associate with the note.</param>
@@ -69,7 +69,7 @@ public sealed record MemoryList([MaxLength(128)] string? SessionId = null, [MaxL
 [Method("memory.forget"), Repeatable]
 public sealed record MemoryForget([MaxLength(67)] string? Id = null, [MaxLength(128)] string? SessionId = null, bool All = false) : IRequest<ForgottenMemories>;
 
-/// <summary>Exports your notes, newest first, optionally with the encryption key for private notes.</summary>
+/// <summary>Exports your notes, newest first. The export can also include the encryption key for your private notes.</summary>
 /// <param name="Before">The pagination cursor: the ID of the last note on the previous page.</param>
 /// <param name="Limit">The maximum number of notes to return.</param>
 /// <param name="WithKey">Whether to include the encryption key. Anyone who has the key can read your private notes.</param>
@@ -77,8 +77,8 @@ public sealed record MemoryForget([MaxLength(67)] string? Id = null, [MaxLength(
 public sealed record MemoryExport([MaxLength(67)] string? Before = null, [Range(1, 1000)] int Limit = 1000, bool WithKey = false) : IRequest<ExportedMemories>;
 
 /// <summary>
-/// Restores your notes from their replicas after this peer has lost its data. The peer must use its original identity. Restoring private notes also requires
-/// their encryption key.
+/// Restores your notes from the copies that other peers store, after this peer has lost its data. This peer must still use its original identity. Restoring
+/// private notes also requires their encryption key.
 /// </summary>
 /// <param name="Key">The encryption key for private notes, as returned by memory.export. Defaults to this peer's current key.</param>
 [Method("memory.restore"), Repeatable]

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. A channel may already be open, for
-/// example after a paid call. In that case, returns the open channel and increases its deposit if needed to cover the requested budget.
+/// Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a channel is already open, for
+/// example after a paid call, that channel is returned. Its deposit is increased if it does not cover the requested budget.
 /// </summary>
 /// <param name="Payee">The payee's peer ID.</param>
 /// <param name="Budget">The amount to make available for payments over the channel.</param>
@@ -59,8 +59,9 @@ public sealed record MicropaymentsChannelList : IRequest<IReadOnlyList<Channel>>
 public sealed record MicropaymentsChannelGet([MaxLength(66)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>
-/// Moves a channel to another chain. Closes the channel, then opens a channel to the same payee on the target chain. The new deposit equals the unspent deposit
-/// of the closed channel. The wallet must already hold that amount on the target chain. The transfer resumes after a restart.
+/// Moves a payment channel to another chain. Closes the channel, then opens a new channel to the same payee on the target chain. The new deposit equals the
+/// unspent deposit of the closed channel. This peer's wallet must already hold that amount on the target chain. If this peer restarts, the transfer resumes
+/// automatically.
 /// </summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 /// <param name="ToChain">The EIP-155 ID of the target chain, which must be configured.</param>
@@ -73,8 +74,9 @@ public sealed record MicropaymentsChannelTransfer([MaxLength(66)] string Channel
 public sealed record MicropaymentsChannelTransferred([MaxLength(66)] string ChannelId) : IRequest<ChannelTransfer>;
 
 /// <summary>
-/// Sends an HTTP request and, if the server responds with 402 Payment Required, pays from the session's budget. On a configured chain, supports the MPP method
-/// "evm/charge" and the x402 v2 scheme "exact". With a configured card, supports the MPP method "stripe/charge". Redirects are not followed.
+/// Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments require a configured chain, and
+/// use the Machine Payments Protocol (MPP) method "evm/charge" or the x402 v2 scheme "exact". Card payments require a configured card, and use the MPP method
+/// "stripe/charge". Redirects are not followed.
 /// </summary>
 /// <param name="Url">The URL to request. Payments require an https:// URL, or an http:// URL on this machine.</param>
 /// <param name="SessionId">The ID of the session to charge.</param>
@@ -102,8 +104,9 @@ public sealed record MicropaymentsFetch(
 ) : IRequest<Fetched>;
 
 /// <summary>
-/// Pays a server that requires an MPP payment (HTTP 402), and returns the server's response. If the url parameter is set, requests that URL. Otherwise, resends
-/// the session's last unpaid request. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget.
+/// Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response. If the url parameter is set,
+/// that URL is requested. Otherwise, this method resends the session's last request that required a payment but was not paid. As with micropayments.fetch, the
+/// payment is made on a configured chain or by card, within the session's budget.
 /// </summary>
 /// <param name="SessionId">The ID of the session to charge.</param>
 /// <param name="Amount">The maximum amount to pay. The server is paid the price that it requests. If that price exceeds this amount, nothing is paid.</param>

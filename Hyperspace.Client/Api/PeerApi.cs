@@ -17,7 +17,7 @@ public sealed record NodeInfo : IRequest<PeerInfo>;
 public sealed record NodeHealth : IRequest<Health>;
 
 /// <summary>
-/// Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and chains. Takes up to five
+/// Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and blockchains. Takes up to five
 /// seconds.
 /// </summary>
 [Method("node.diagnose"), Repeatable]
@@ -34,8 +34,8 @@ public sealed record NodePeers : IRequest<IReadOnlyList<ConnectedPeer>>;
 public sealed record NodeNeighbours : IRequest<IReadOnlyList<Neighbour>>;
 
 /// <summary>
-/// Returns recent events on this peer. Over /ws or in an NDJSON response, later events follow as node.events notifications until the connection closes. If the
-/// client reads too slowly, older events are dropped, and the client receives a count of them.
+/// Returns recent events on this peer. Over the WebSocket (/ws) or in an NDJSON response, new events then arrive as node.events notifications until the
+/// connection closes. If the client reads too slowly, older events are dropped, and the client is told how many it missed.
 /// </summary>
 [Method("node.watch"), Repeatable]
 public sealed record NodeWatch : IRequest<PeerEvents>;
@@ -45,7 +45,7 @@ public sealed record NodeWatch : IRequest<PeerEvents>;
 [Method("node.connect"), Repeatable]
 public sealed record NodeConnect([MaxLength(1024)] string Multiaddr) : IRequest<DialledPeer>;
 
-/// <summary>Stops the peer gracefully. Running operations are canceled, and are resumed or settled after the next start.</summary>
+/// <summary>Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or settles their payments.</summary>
 [Method("node.stop"), Repeatable]
 public sealed record NodeStop : IRequest<StoppingPeer>;
 
@@ -73,9 +73,7 @@ public sealed record GossipSubscribe([Length(1, 256)] string Topic) : IRequest<S
 [Method("gossip.unsubscribe"), Repeatable]
 public sealed record GossipUnsubscribe([Length(1, 256)] string Topic) : IRequest<EndedSubscription>;
 
-/// <summary>
-/// Returns a peer's reputation as a tool provider. Also returns how much weight this peer gives to the experience that the other peer shares.
-/// </summary>
+/// <summary>Returns another peer's reputation as a tool provider. Also returns how much this peer trusts the run outcomes that the other peer shares.</summary>
 /// <param name="PeerId">The ID of the peer to look up.</param>
 [Method("reputation.get"), Repeatable]
 public sealed record ReputationGet([MaxLength(128)] string PeerId) : IRequest<PeerReputation>;
@@ -86,7 +84,8 @@ public sealed record ReputationGet([MaxLength(128)] string PeerId) : IRequest<Pe
 public sealed record ReputationExplain([MaxLength(128)] string PeerId) : IRequest<PeerReputation>;
 
 /// <summary>
-/// Rates a peer's service. Pass exactly one of peerId, sessionId and requestId. If a payment receipt exists, the rating is also gossiped to other peers.
+/// Rates another peer's service. Pass exactly one of peerId, sessionId and requestId. If this peer has a payment receipt from the rated peer, the rating is
+/// also gossiped to the network.
 /// </summary>
 /// <param name="Value">The rating. Negative values are bad, and positive values are good.</param>
 /// <param name="PeerId">The ID of the peer to rate.</param>

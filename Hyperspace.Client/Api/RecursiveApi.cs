@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends, unless the wait parameter is
-/// false. Over the WebSocket, recursive.progress notifications report progress during the wait. The total cost, including subtasks, never exceeds the budget.
+/// Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends, unless the "wait" parameter
+/// is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget.
 /// </summary>
 /// <param name="Task">The task, as a string or structured data.</param>
 /// <param name="TaskType">
@@ -33,8 +33,8 @@ public sealed record RecursiveRun(
 ) : IRequest<TaskResult>;
 
 /// <summary>
-/// Creates a plan that divides a task among the known workers. The plan is written by the model configured with hyperspace start --planner. Nothing is executed
-/// or paid. Review the plan, then pass it to recursive.run.
+/// Creates a plan that divides a task among the known workers. A language model writes the plan. Select that model with the --planner option of hyperspace
+/// start. Nothing is executed or paid. Review the plan, then pass it to recursive.run.
 /// </summary>
 /// <param name="Task">The task, as a string or structured data.</param>
 [Method("recursive.plan"), Repeatable]
@@ -61,7 +61,8 @@ public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<T
 
 /// <summary>
 /// Registers the caller as a worker for a task type while this WebSocket is open. Any peer can send tasks. Each task arrives as a recursive.task notification.
-/// Respond with recursive.complete or recursive.fail. If the connection drops, call this method again within one minute to receive your unfinished tasks again.
+/// Respond with recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then
+/// delivered again.
 /// </summary>
 /// <param name="TaskType">The task type, such as "research": 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Description">A description of the work that you offer, written for other agents.</param>
@@ -195,7 +196,7 @@ public sealed record ListedTask(
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
 public sealed record ServedTaskType(string TaskType, string ToolId);
 
-/// <summary>Acknowledges a worker's progress report, result or failure.</summary>
+/// <summary>The response that confirms receipt of a worker's progress report, result or failure.</summary>
 /// <param name="TaskId">The task ID.</param>
 public sealed record NotedTask(string TaskId);
 

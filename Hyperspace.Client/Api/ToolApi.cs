@@ -54,8 +54,8 @@ public sealed record ToolProvider(
 public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<ToolName>;
 
 /// <summary>
-/// Changes the price of a tool of this peer, leaving the rest of its definition unchanged. If a caller agreed to a lower price earlier, its call fails with
-/// PRICE_CHANGED and nothing is paid.
+/// Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. A caller that agreed to an earlier, lower price gets the
+/// error PRICE_CHANGED and pays nothing.
 /// </summary>
 /// <param name="Name">The tool's name or ID.</param>
 /// <param name="Price">The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool.</param>
@@ -95,9 +95,9 @@ public sealed record ToolDiscover(
 ) : IRequest<Either<IReadOnlyList<Tool>, Discovery>>;
 
 /// <summary>
-/// Calls a local or remote tool and charges the session's budget. If maxPrice is omitted, the limit is the last price that tool.discover returned or this peer
-/// paid for the tool. The call fails with PRICE_CHANGED if the current price exceeds the limit. It fails with PAYMENT_REQUIRED if the tool has a price and
-/// there is no limit to compare it with. In both cases, nothing is paid.
+/// Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last
+/// known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the
+/// tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid.
 /// </summary>
 /// <param name="ToolId">The tool ID, as returned by tool.discover.</param>
 /// <param name="SessionId">The ID of the session to charge.</param>
@@ -124,9 +124,9 @@ public sealed record ToolInvoke(
 ) : IRequest<ToolResult>;
 
 /// <summary>
-/// Calls a local or remote streaming tool, and prepays for tokens from the session's budget as the stream proceeds. Over /ws or in an NDJSON response, tokens
-/// arrive as tool.tokens notifications with the fields streamId, texts, total and cost. Otherwise, up to 1 MiB of tokens is collected in the content field of
-/// the result. The stream is aborted if the client reads too slowly.
+/// Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws)
+/// or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields "streamId", "texts", "total" and "cost". Otherwise, up to 1 MiB of
+/// tokens is collected in the "content" field of the result. The stream is aborted if the client reads too slowly.
 /// </summary>
 /// <param name="ToolId">The tool ID, as returned by tool.discover.</param>
 /// <param name="SessionId">The ID of the session to charge.</param>
@@ -154,7 +154,8 @@ public sealed record ToolStream(
 
 /// <summary>
 /// Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that parameter is omitted, nothing is
-/// offered, and the result lists the available tools. Returns after the server has started, which takes longer if the server must be downloaded first.
+/// offered, and the result lists the available tools. The call returns after the server has started. Startup takes longer if the server must be downloaded
+/// first.
 /// </summary>
 /// <param name="Url">The server address: stdio://COMMAND, or an http:// or https:// URL.</param>
 /// <param name="Args">The command-line arguments for a stdio server.</param>

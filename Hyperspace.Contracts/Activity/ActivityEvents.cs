@@ -16,7 +16,7 @@ namespace Hyperspace.Contracts.Activity;
 /// <param name="Error">The error message, if the tool failed.</param>
 public sealed record CallServed(string Tool, PayerId? Caller, Amount Earned, bool Ok, TimeSpan Duration, string? Error);
 
-/// <summary>Published after an agent of this peer completes an operation in a session.</summary>
+/// <summary>An event that is published after an agent of this peer completes an operation in a session.</summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="Step">The trace step, without its input and output.</param>
 public sealed record SessionStepDone(SessionId SessionId, TraceStep Step);

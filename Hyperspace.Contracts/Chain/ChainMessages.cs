@@ -4,9 +4,9 @@ namespace Hyperspace.Contracts.Chain;
 public static class ChainCommands
 {
     /// <summary>
-    /// Sends a transaction and tracks it until it is final. The request, called an intent, is persisted before the transaction is sent. Fees are raised as
-    /// needed, and the transaction is resent after a restart or a chain reorganization. At most one transaction per intent ID can take effect. Replies with
-    /// <see cref="ChainIntentView"/> once the intent is persisted, or with a <see cref="Refusal"/>.
+    /// Sends a blockchain transaction and tracks it until it is final. Before the transaction is sent, the request is persisted under its intent ID. At most
+    /// one transaction per intent ID can take effect. Fees are raised as needed, and the transaction is resent after a restart or a chain reorganization.
+    /// Replies with <see cref="ChainIntentView"/> once the request is persisted, or with a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="IntentId">The intent ID, such as <c>close-0x…</c>, with 1 to 160 characters.</param>
     /// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
@@ -15,7 +15,8 @@ public static class ChainCommands
     public sealed record Submit(string IntentId, ulong ChainId, string To, string Data);
 
     /// <summary>
-    /// Gets the state of a submitted transaction by its intent ID. Replies with <see cref="ChainIntentView"/>, or with a NOT_FOUND <see cref="Refusal"/>.
+    /// Gets the state of a transaction, given the ID with which it was submitted (the intent ID). Replies with <see cref="ChainIntentView"/>, or with a
+    /// NOT_FOUND <see cref="Refusal"/>.
     /// </summary>
     public sealed record Get(string IntentId);
 
@@ -41,8 +42,8 @@ public enum ChainIntentStatus
     Reverted,
 
     /// <summary>
-    /// Either the transaction was not sent because it reverted in simulation, or another program used the wallet's nonce first. The transaction had no effect
-    /// and is not retried.
+    /// The transaction had no effect and is not retried. Either it reverted in simulation and was never sent, or another program using the same wallet took its
+    /// nonce.
     /// </summary>
     Rejected,
 }

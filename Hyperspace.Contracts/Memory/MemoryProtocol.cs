@@ -6,8 +6,8 @@ namespace Hyperspace.Contracts.Memory;
 public static class MemoryCommands
 {
     /// <summary>
-    /// Stores a note. Replies with <see cref="MemoryStored"/> after two other peers have written the note to disk. If fewer than two are available, waits only
-    /// for those.
+    /// Stores a note. Replies with <see cref="MemoryStored"/> after two other peers have written the note to disk. If fewer than two other peers are available,
+    /// waits only for the available ones.
     /// </summary>
     /// <param name="SessionId">The ID of the session to associate with the note, or an empty string for no session.</param>
     /// <param name="Content">The content of the note.</param>
@@ -51,7 +51,10 @@ public static class MemoryCommands
     /// <param name="Limit">The maximum number of notes to return.</param>
     public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100);
 
-    /// <summary>Permanently deletes this peer's notes from all replicas. Set exactly one parameter. Replies with <see cref="MemoriesForgotten"/>.</summary>
+    /// <summary>
+    /// Permanently deletes this peer's notes from all replicas. Set exactly one of the parameters that select the notes. Replies with
+    /// <see cref="MemoriesForgotten"/>.
+    /// </summary>
     /// <param name="Id">The ID of the note to delete.</param>
     /// <param name="SessionId">The ID of the session whose notes to delete.</param>
     /// <param name="All">Whether to delete all of this peer's notes.</param>
@@ -65,7 +68,9 @@ public static class MemoryCommands
         public override string ToString() => nameof(Restore);
     }
 
-    /// <summary>Increases the amount of storage that an author's notes may use on this peer. Replies with <c>Done</c> once the increase is persisted.</summary>
+    /// <summary>
+    /// Increases the storage quota that this peer grants to another peer for its notes. Replies with <c>Done</c> once the increase is persisted.
+    /// </summary>
     /// <param name="Author">The author's peer ID.</param>
     /// <param name="Bytes">The number of bytes to add to the author's quota.</param>
     /// <param name="Until">The time at which the grant expires.</param>
@@ -81,13 +86,13 @@ public static class MemoryCommands
 /// <summary>The set of notes that a query searches.</summary>
 public enum MemoryScopes
 {
-    /// <summary>This peer's notes. The query is not sent to other peers.</summary>
+    /// <summary>Searches only this peer's notes. The query is not sent to other peers.</summary>
     Mine,
 
     /// <summary>This peer's notes from one session.</summary>
     Session,
 
-    /// <summary>This peer's notes and the shared notes of all peers. Hashes of the query's words are sent to a bounded number of peers.</summary>
+    /// <summary>Searches this peer's notes and the shared notes of all peers. Hashes of the query's words are sent to a limited number of peers.</summary>
     Network,
 }
 

@@ -3,8 +3,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// The key by which a payer identifies a channel locally. The key consists of the payee and the currency, because a payer has one open channel for each such
-/// pair. Other peers use the channel ID instead. Unlike the key, the ID changes when the channel is closed and reopened.
+/// The key by which a payer identifies a channel locally. The key consists of the payee and the currency, because a payer has at most one open channel per
+/// payee and currency. The key stays the same when a channel is closed and a new one is opened. Other peers use the channel ID instead, which differs for each
+/// new channel.
 /// </summary>
 public readonly record struct ChannelKey
 {
@@ -19,7 +20,7 @@ public readonly record struct ChannelKey
     /// <summary>The payee's peer ID.</summary>
     public string PayeePeerId => _text[..SeparatorIndex];
 
-    /// <summary>The channel's currency. Defaults to USDC if the key in a journal has no currency.</summary>
+    /// <summary>The channel's currency. If the key was read from a journal and includes no currency, the value is USDC.</summary>
     public Currency Currency =>
         SeparatorIndex < _text.Length && Currency.TryParse(_text[(SeparatorIndex + 1)..], out var currency) ? currency.Value : Currency.Usdc;
 

@@ -16,9 +16,9 @@ public static class PayerChannelCommands
 {
     /// <summary>
     /// Signs a voucher that adds <paramref name="Price"/> to the channel's cumulative amount. If no channel to the payee is open, opens one first. The voucher
-    /// is persisted before the reply is sent. At most <c>PeerOptions.VoucherWindow</c> vouchers can be in flight. Further commands wait until a
-    /// <see cref="ReportOutcome"/> command completes one of those vouchers. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. A retry with
-    /// the same request ID returns the same voucher.
+    /// is persisted before the reply is sent. At most <c>PeerOptions.VoucherWindow</c> vouchers can be in flight. At that limit, this command waits until the
+    /// outcome of an earlier voucher is reported with <see cref="ReportOutcome"/>. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. A retry
+    /// with the same request ID returns the same voucher.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="RequestId">The ID of the paid request, which is also the session's reservation ID.</param>
@@ -43,15 +43,16 @@ public static class PayerChannelCommands
     ) : IPayerChannelMessage
     {
         /// <summary>
-        /// Whether to pay only from the existing deposit, without drawing more credit. A payment that exceeds the deposit is then rejected with
-        /// PAYMENT_OVER_DEPOSIT.
+        /// Whether the payment must fit within the channel's existing deposit. If true, the deposit is not increased on credit, and a larger payment is
+        /// rejected with PAYMENT_OVER_DEPOSIT.
         /// </summary>
         public bool IsDepositOnly { get; init; }
     }
 
     /// <summary>
-    /// Opens a channel with the given deposit. An on-chain channel is first funded in the escrow and then opened with the payee. A credit-backed channel is
-    /// opened directly with the payee. Replies with <see cref="PayerChannelView"/> once the channel is open, or with a <see cref="Refusal"/>.
+    /// Opens a payment channel with the given deposit. For an on-chain channel, the deposit is first paid into the escrow, and then the payee is asked to
+    /// accept the channel. For a channel backed by credit, the payee is asked immediately. Replies with <see cref="PayerChannelView"/> once the channel is
+    /// open, or with a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="Deposit">The initial deposit.</param>
@@ -72,8 +73,9 @@ public static class PayerChannelCommands
     ) : IPayerChannelMessage;
 
     /// <summary>
-    /// Increases the open channel's total deposit to <paramref name="DepositMicro"/>, in the escrow or on credit. If a channel ID is specified, it must match
-    /// the open channel. This command is idempotent. Replies with <see cref="PayerChannelView"/> or a <see cref="Refusal"/>.
+    /// Increases the open channel's total deposit to <paramref name="DepositMicro"/>. The increase is either paid into the escrow or backed by credit from the
+    /// payee. If a channel ID is specified, it must match the open channel. This command is idempotent. Replies with <see cref="PayerChannelView"/> or a
+    /// <see cref="Refusal"/>.
     /// </summary>
     public sealed record TopUp(ChannelKey ChannelKey, ulong DepositMicro, ChannelId? ChannelId = null) : IPayerChannelMessage
     {
@@ -84,10 +86,10 @@ public static class PayerChannelCommands
     }
 
     /// <summary>
-    /// Closes the open channel. After all in-flight vouchers complete, a final voucher for the spent amount is sent, and the rest of the deposit is refunded.
-    /// The operation is persisted and resumes after a restart. If a channel ID is specified, it must match the open channel. Replies with
-    /// <see cref="PayerChannelView"/> once the channel is closed, or once the payee has started to close it on chain. Replies with a <see cref="Refusal"/> on
-    /// failure.
+    /// Closes the open channel. The command first waits for the outcome of all in-flight vouchers. It then sends a final voucher for the spent amount, and the
+    /// rest of the deposit is refunded. The operation is persisted and resumes after a restart. If a channel ID is specified, it must match the open channel.
+    /// Replies with <see cref="PayerChannelView"/> once the channel is closed, or once the payee has started to close it on chain. Replies with a
+    /// <see cref="Refusal"/> on failure.
     /// </summary>
     public sealed record Close(ChannelKey ChannelKey, ChannelId? ChannelId = null) : IPayerChannelMessage;
 
@@ -98,7 +100,7 @@ public static class PayerChannelCommands
     public sealed record ReportOutcome(ChannelKey ChannelKey, string RequestId, PaymentOutcome Outcome) : IPayerChannelMessage;
 
     /// <summary>
-    /// Determines the outcome of a request's payment, including any refund. Queries the payee if the journal is not conclusive. Replies with
+    /// Determines whether a request was paid and whether it was refunded. If this peer's journal does not have the answer, asks the payee. Replies with
     /// <see cref="PaymentStatus"/>.
     /// </summary>
     public sealed record Resolve(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage
@@ -108,8 +110,8 @@ public static class PayerChannelCommands
     }
 
     /// <summary>
-    /// Applies and persists the payee's refund for a failed call. The refunded amount stays in the channel and can be used for later payments. A refund is
-    /// ignored unless it is signed by the payee and matches a payment. It is also ignored if it exceeds that payment or was already applied. Replies with
+    /// Applies and persists the payee's refund for a failed call. The refunded amount stays in the channel and can be used for later payments. The refund must
+    /// be signed by the payee, match a payment, and not exceed that payment. An invalid or already applied refund is ignored. Replies with
     /// <see cref="PaymentStatus"/>.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
@@ -119,15 +121,15 @@ public static class PayerChannelCommands
     public sealed record ApplyRefund(ChannelKey ChannelKey, string RequestId, byte[] Record, SessionId? SessionId = null) : IPayerChannelMessage;
 
     /// <summary>
-    /// Gets the existing voucher of a paid or in-flight request, so that the caller can request the result from the payee again. No new voucher is signed.
-    /// Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
+    /// Gets the voucher that was already signed for a paid or in-flight request. The caller can use the voucher to ask the payee for the result again. No new
+    /// voucher is signed. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record GetVoucher(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
 
     /// <summary>Gets the state of the channel. Replies with <see cref="PayerChannelView"/>.</summary>
     public sealed record Get(ChannelKey ChannelKey) : IPayerChannelMessage;
 
-    /// <summary>Gets the current and previous channels for a key. Replies with <see cref="PayerChannelHistory"/>.</summary>
+    /// <summary>Gets the current and previous channels to one payee in one currency. Replies with <see cref="PayerChannelHistory"/>.</summary>
     public sealed record GetHistory(ChannelKey ChannelKey) : IPayerChannelMessage;
 }
 
@@ -153,12 +155,13 @@ public sealed record PaymentStatus(string RequestId, PaymentOutcome Outcome, Amo
     /// <summary>The amount that the payee refunded because the call failed.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>Whether a refund is still possible, because the payee is still serving the call or could not be queried.</summary>
+    /// <summary>Whether the payment may still be refunded. This is the case if the payee is still serving the call or could not be asked about it.</summary>
     public bool MayBeRefunded { get; init; }
 }
 
 /// <summary>
-/// A snapshot of the payer's side of a channel. <c>Accepted</c> is the amount known to be paid, and <c>Signed</c> is the amount of the highest signed voucher.
+/// A snapshot of the payer's side of a channel. <c>Accepted</c> is the total that the payee is known to have accepted. <c>Signed</c> is the total in the
+/// highest voucher that the payer has signed.
 /// </summary>
 public sealed record PayerChannelView(
     ChannelKey ChannelKey,
@@ -219,8 +222,9 @@ public static class ChannelListCommands
     public sealed record AddPayer(ChannelKey ChannelKey);
 
     /// <summary>
-    /// Requests approval for a new incoming channel or a top-up. The request is approved if the payer's credit-backed deposits, added together, stay within its
-    /// credit limit. The command is persisted and idempotent. Replies with <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
+    /// Asks whether this peer can accept a new incoming channel or an increase in a channel's deposit. The request is approved if the total of the payer's
+    /// deposits that are backed by credit stays within the payer's credit limit. The command is persisted and idempotent. Replies with
+    /// <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
     /// </summary>
     public sealed record AdmitPayee(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
 
@@ -234,8 +238,8 @@ public static class ChannelListCommands
     public sealed record GetByPayer(string PayerPeerId, Currency Currency);
 
     /// <summary>
-    /// Requests approval to refund a failed call. Refunds are normally limited to what the payer has paid for successful calls. This command is sent when that
-    /// amount is not enough, and uses one of the few extra refunds that each payer gets per day. Replies with <see cref="ChannelListed"/>, or with a
+    /// Requests an extra refund for a failed call. A payer's refunds are normally limited to the total that the payer has paid for successful calls. Beyond
+    /// that total, each payer gets a few extra refunds per day, and this command uses one of them. Replies with <see cref="ChannelListed"/>, or with a
     /// RATE_LIMITED <see cref="Refusal"/>.
     /// </summary>
     public sealed record AdmitRefund(string PayerId);

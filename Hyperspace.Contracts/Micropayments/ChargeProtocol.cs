@@ -40,8 +40,8 @@ public sealed record ChargeAuthorization(
 )
 {
     /// <summary>
-    /// The ID that distinguishes this authorization in the token contract: its chain, token and nonce. An authorization is counted only once, even if it
-    /// arrives in different payment credentials.
+    /// The unique ID of this payment authorization, made from its chain, token and nonce. Because of this ID, an authorization is counted only once, even if a
+    /// client sends it in several different payment headers.
     /// </summary>
     public string PaymentId => $"{ChainId}:{Token}:{Nonce}";
 
@@ -53,10 +53,10 @@ public sealed record ChargeAuthorization(
 public static class ChargeCommands
 {
     /// <summary>
-    /// Accepts a verified authorization as payment for one request, and persists it before replying. Replies with <see cref="ChargeAccepted"/> or a
-    /// <see cref="Refusal"/>. The refusal code is CONFLICT if the authorization was used for another request. It is ALREADY_SERVED if the authorization was
-    /// already used and may now be public on chain. It is PAYER_OWES if earlier payments could not be settled, and PAYMENT_INSUFFICIENT if the payer lacks the
-    /// funds. It is RATE_LIMITED if the payer has reached the limit on unsettled payments.
+    /// Accepts a verified payment authorization for one request, and persists the authorization before replying. Replies with <see cref="ChargeAccepted"/> or a
+    /// <see cref="Refusal"/>. CONFLICT means that the authorization was used for another request. ALREADY_SERVED means that the authorization was already used,
+    /// and anyone may now be able to copy it from the chain. PAYER_OWES means that the payer's earlier payments could not be settled. PAYMENT_INSUFFICIENT
+    /// means that the payer lacks the funds. RATE_LIMITED means that the payer has too many unsettled payments.
     /// </summary>
     /// <param name="PayerKey">The key of the payer who signed the authorization.</param>
     /// <param name="Authorization">The signed authorization.</param>
@@ -66,8 +66,8 @@ public static class ChargeCommands
     public sealed record Accept(PayerKey PayerKey, ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, Amount Funds) : IChargeMessage
     {
         /// <summary>
-        /// Whether the payment credential contains data that never appears on chain. If so, a third party cannot rebuild the credential from the settlement
-        /// transaction.
+        /// Whether the payment header that the client sent includes data that never appears on chain. If so, a third party cannot recreate the header by
+        /// reading the settlement transaction.
         /// </summary>
         public bool IsSecret { get; init; }
 
@@ -75,7 +75,7 @@ public static class ChargeCommands
         public string? Tool { get; init; }
     }
 
-    /// <summary>Persists that a paid request was served. Replies with <see cref="ChargeView"/>.</summary>
+    /// <summary>Records in the journal that a paid request was served. Replies with <see cref="ChargeView"/>.</summary>
     /// <param name="PayerKey">The key of the payer.</param>
     /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
     /// <param name="Status">The HTTP status code of the response.</param>
@@ -87,9 +87,9 @@ public static class ChargeCommands
     }
 
     /// <summary>
-    /// Records that the tool of a paid request failed, and waives the charge. Waivers are limited, so that a payer cannot get free work by provoking failures.
-    /// The limit is what the payer has paid for successful calls, plus a few extra waivers per day. This command is idempotent. Replies with
-    /// <see cref="ChargeEnded"/>.
+    /// Records that the tool failed for a paid request, and waives the charge. Waivers are limited, so that a payer cannot get free work by provoking failures.
+    /// The total waived can be as high as the total that the payer has paid for successful calls. Beyond that, a few extra calls per day are waived. This
+    /// command is idempotent. Replies with <see cref="ChargeEnded"/>.
     /// </summary>
     /// <param name="PayerKey">The key of the payer.</param>
     /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
@@ -99,8 +99,8 @@ public static class ChargeCommands
     public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason, int Status, string BodyHash) : IChargeMessage
     {
         /// <summary>
-        /// Whether the payer has already been informed that the failed call is free. This happens when the decision about the waiver does not arrive in time.
-        /// If true, the charge is waived.
+        /// Whether the payer has already been informed that the failed call will not be charged. If true, the charge must be waived. The payer is informed
+        /// early if the decision to waive the charge takes too long.
         /// </summary>
         public bool PayerWasNotified { get; init; }
 
@@ -109,7 +109,8 @@ public static class ChargeCommands
     }
 
     /// <summary>
-    /// Starts settling all unsettled charges on chain, regardless of their total. Replies with <see cref="ChargeView"/> without waiting for settlement.
+    /// Starts settling all of a payer's unsettled payments on chain, however small their total is. Replies with <see cref="ChargeView"/> without waiting for
+    /// settlement.
     /// </summary>
     public sealed record Settle(PayerKey PayerKey) : IChargeMessage;
 
@@ -124,7 +125,7 @@ public static class ChargeCommands
 /// <param name="WasServed">Whether the request was already served.</param>
 public sealed record ChargeAccepted(PayerKey PayerKey, string PaymentId, bool IsDuplicate, bool WasServed)
 {
-    /// <summary>Whether the tool failed on an earlier attempt and the charge was waived.</summary>
+    /// <summary>Whether the payment was refunded because the tool failed on an earlier attempt of the same request.</summary>
     public bool WasRefunded { get; init; }
 }
 
@@ -142,19 +143,25 @@ public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsRef
 /// <param name="Owed">The amount that could not be settled. The payer is not served while this amount is nonzero.</param>
 public sealed record ChargeView(PayerKey PayerKey, int Payments, Amount Unsettled, Amount Settled, Amount Owed) : IChargeReply;
 
-/// <summary>Commands for the actor that maintains the list of payers with unsettled charges. Each payer's charge actor sends these commands.</summary>
+/// <summary>
+/// Commands for the actor that lists the payers whose per-call HTTP payments (charges) are not yet settled. These commands are sent by the actors that manage
+/// each payer's charges.
+/// </summary>
 public static class ChargedPayerCommands
 {
     /// <summary>
-    /// Adds a payer to the persistent list of payers with unsettled charges. Sent before any of the payer's authorizations are accepted. At every startup, the
-    /// charge actor of each listed payer is started. Replies with <see cref="ChargedPayerListed"/>.
+    /// Adds a payer to the persistent list of payers with unsettled HTTP payments. Sent before any payment from that payer is accepted. Whenever this peer
+    /// starts, it starts the actor that manages each listed payer's payments. Replies with <see cref="ChargedPayerListed"/>.
     /// </summary>
     public sealed record Add(PayerKey PayerKey);
 
-    /// <summary>Removes a payer that has no unsettled charges from the persistent list. Replies with <see cref="ChargedPayerListed"/>.</summary>
+    /// <summary>
+    /// Removes a payer from the persistent list of payers with unsettled HTTP payments, after all its payments are settled. Replies with
+    /// <see cref="ChargedPayerListed"/>.
+    /// </summary>
     public sealed record Remove(PayerKey PayerKey);
 
-    /// <summary>Activates the charge actors of all listed payers. Replies with <see cref="ChargedPayers"/>.</summary>
+    /// <summary>For each payer with unsettled HTTP payments, starts the actor that manages those payments. Replies with <see cref="ChargedPayers"/>.</summary>
     public sealed record ActivateAll;
 }
 

@@ -3,8 +3,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// Commands that read and change how much other peers may owe this peer without funds in escrow. These commands are handled by the actor that enforces the
-/// credit limits, so the reported credit always matches the enforced credit.
+/// Commands that read and change credit limits. A credit limit is how much another peer may owe this peer without funds in escrow. The actor that handles these
+/// commands also enforces the limits, so its replies always show the limits that are in effect.
 /// </summary>
 public static class CreditCommands
 {

@@ -8,9 +8,9 @@ public static class FetchCommands
 {
     /// <summary>
     /// Sends an HTTP request and pays for it if required. If the server responds with 402 and a price of at most <paramref name="MaxPrice"/>, pays from the
-    /// session's budget and resends the request. Supports the MPP methods <c>evm/charge</c> and <c>stripe/charge</c>, and the x402 scheme <c>exact</c>. Replies
-    /// with <see cref="FetchResponse"/> or a <see cref="Refusal"/>. The refusal code PAYMENT_PENDING means that a signed payment was sent and its outcome is
-    /// unknown. A retry with the same idempotency key resends that payment and never signs a new one.
+    /// session's budget and resends the request. Supports the MPP (Machine Payments Protocol) methods <c>evm/charge</c> and <c>stripe/charge</c>, and the x402
+    /// scheme <c>exact</c>. Replies with <see cref="FetchResponse"/> or a <see cref="Refusal"/>. The refusal code PAYMENT_PENDING means that a signed payment
+    /// was sent and its outcome is unknown. A retry with the same idempotency key resends that payment and never signs a new one.
     /// </summary>
     /// <param name="SessionId">The session to charge.</param>
     /// <param name="Url">The URL to request. Payments require <c>https://</c>, or <c>http://</c> on the loopback interface.</param>
@@ -43,15 +43,16 @@ public static class FetchCommands
     public sealed record GetUnpaid(SessionId SessionId, string IdempotencyKey);
 
     /// <summary>
-    /// Determines the outcome of the payment for an HTTP request, for which a session has reserved budget. Replies with <see cref="PaymentStatus"/>.
+    /// Determines whether an HTTP request was paid. A session sends this command when it has reserved budget for the request. Replies with
+    /// <see cref="PaymentStatus"/>.
     /// </summary>
     /// <param name="ChannelKey">The reservation's channel key: <see cref="ChannelPrefix"/> followed by the idempotency key.</param>
     /// <param name="ReservationId">The ID of the session's reservation.</param>
     public sealed record Resolve(string ChannelKey, string ReservationId);
 
     /// <summary>
-    /// The prefix that marks a session's budget reservation as paying for an HTTP request. The reservation's channel key is this prefix followed by the
-    /// request's idempotency key.
+    /// The prefix that marks a session's budget reservation as belonging to an HTTP request. A reservation normally stores the key of a payment channel. For an
+    /// HTTP request, it stores this prefix followed by the request's idempotency key instead.
     /// </summary>
     public const string ChannelPrefix = "fetch:";
 }
@@ -65,7 +66,10 @@ public enum FetchPayment
     /// <summary>The payment succeeded.</summary>
     Paid,
 
-    /// <summary>The server rejected the payment. The amount stays reserved until the authorization expires, because the server could still submit it.</summary>
+    /// <summary>
+    /// The server rejected the payment. The server still holds the signed payment authorization and could submit it later, so the amount stays reserved until
+    /// the authorization expires.
+    /// </summary>
     Refused,
 
     /// <summary>

@@ -14,8 +14,8 @@ public sealed record LedgerAmount(string Units, string Currency);
 public static class LedgerCommands
 {
     /// <summary>
-    /// Starts the ledger's background work: reading new events from the payments journal, closing settlement rounds and receiving other peers' settlements. No
-    /// reply is sent.
+    /// Starts the ledger's background work. The ledger then reads new events from the payments journal, ends settlement periods (rounds), and receives other
+    /// peers' settlement statements. No reply is sent.
     /// </summary>
     public sealed record Start;
 
@@ -44,7 +44,10 @@ public static class LedgerCommands
     /// </summary>
     public sealed record CloseRound;
 
-    /// <summary>Gets local and received settlements, newest round first. Replies with <see cref="LedgerSettlements"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Gets the settlement statements that this peer issued or received, most recent period first. Replies with <see cref="LedgerSettlements"/> or a
+    /// <see cref="Refusal"/>.
+    /// </summary>
     /// <param name="Round">The round to return, or null for the most recent rounds.</param>
     public sealed record GetSettlements(string? Round);
 
@@ -106,7 +109,7 @@ public sealed record LedgerLine(long Cursor, string EntryId, DateTimeOffset Time
 /// <param name="Next">The cursor after which the next page starts, or 0 if this is the last page.</param>
 public sealed record LedgerStatement(string Account, IReadOnlyList<LedgerLine> Lines, long Next);
 
-/// <summary>The number of journal events of one type that have no ledger entry, because this software version does not recognize the type.</summary>
+/// <summary>The number of journal events of one type that the ledger skipped, because this software version does not recognize the type.</summary>
 /// <param name="Manifest">The event type (the manifest in the journal).</param>
 /// <param name="Count">The number of skipped events.</param>
 public sealed record SkippedEvents(string Manifest, long Count);
@@ -129,7 +132,7 @@ public sealed record LedgerAudit(
     IReadOnlyList<string> Differences
 );
 
-/// <summary>The net debt between the issuer of a settlement and one counterparty.</summary>
+/// <summary>One line of a settlement statement: the net debt between the peer that issued the statement and one other peer.</summary>
 /// <param name="Counterparty">The peer ID of the counterparty.</param>
 /// <param name="Net">The net amount for this round: positive if the counterparty owes it, negative if the counterparty is owed it.</param>
 /// <param name="Position">The cumulative net amount over all rounds up to and including this round.</param>
@@ -142,7 +145,7 @@ public sealed record SettlementLineView(string Counterparty, LedgerAmount Net, L
 /// <param name="Published">Whether the settlement has been published to the network. Always true for settlements from other peers.</param>
 public sealed record SettlementView(string PeerId, string Round, IReadOnlyList<SettlementLineView> Lines, bool Published);
 
-/// <summary>A comparison of what two peers each report that they owe one another for one settlement period (round).</summary>
+/// <summary>A comparison of two peers' statements of the debt between them, for one settlement period (round).</summary>
 /// <param name="Round">The round ID.</param>
 /// <param name="Peer">The ID of the first peer.</param>
 /// <param name="Counterparty">The ID of the second peer.</param>

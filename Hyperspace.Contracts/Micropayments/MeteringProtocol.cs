@@ -6,8 +6,9 @@ namespace Hyperspace.Contracts.Micropayments;
 public static class MeteringCommands
 {
     /// <summary>
-    /// Increases the amount authorized for a running stream by <paramref name="Increment"/>. Signs a voucher for the increase and persists it before replying.
-    /// Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. The price in the reply is the total authorized for the stream so far.
+    /// Increases the amount authorized for a running stream by <paramref name="Increment"/>. A voucher for the increase is signed and persisted before the
+    /// reply is sent. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. The reply's price field holds the total authorized for the stream so
+    /// far.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="RequestId">The request ID of the stream payment started by <see cref="PayerChannelCommands.Pay"/>.</param>
@@ -24,10 +25,10 @@ public static class MeteringCommands
     public sealed record EndStream(ChannelKey ChannelKey, string RequestId, Amount Cost) : IPayerChannelMessage;
 
     /// <summary>
-    /// Raises the total charged for a stream to <paramref name="Total"/>. The increase is deducted from the channel's balance, which is the amount accepted in
-    /// vouchers minus the amount spent. The charge is persisted before the reply is sent, so deliver tokens only after the reply. Nothing is charged if the
-    /// total has not increased. Replies with <see cref="VoucherAccepted"/> on success. If the balance is too low, replies with a PAYMENT_INSUFFICIENT
-    /// <see cref="VoucherRefused"/> that contains the required cumulative amount.
+    /// Raises the total charged for a stream to <paramref name="Total"/>. The increase is deducted from the channel's unspent balance. Nothing is charged if
+    /// the total has not increased. The charge is persisted before the reply is sent, so deliver tokens only after the reply. Replies with
+    /// <see cref="VoucherAccepted"/> on success. If the balance is too low, replies with <see cref="VoucherRefused"/> and the code PAYMENT_INSUFFICIENT. That
+    /// reply states the cumulative amount that the next voucher must reach.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The payer's ID.</param>

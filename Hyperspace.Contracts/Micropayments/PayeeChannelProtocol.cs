@@ -11,15 +11,15 @@ public interface IPayeeChannelMessage
 }
 
 /// <summary>
-/// Commands for the payee's side of a channel. A payer is identified by its peer ID. An HTTP payer, which is known only by its address, is identified as
-/// <c>eip155:{chainId}:{0x…}</c> in lowercase.
+/// Commands for the payee's side of a channel. A payer that is a peer is identified by its peer ID. A payer that pays over HTTP is identified by its wallet
+/// address, written as <c>eip155:{chainId}:{0x…}</c> in lowercase.
 /// </summary>
 public static class PayeeChannelCommands
 {
     /// <summary>
-    /// Opens a channel at a payer's request. Checks that the payer's address belongs to the requesting peer, and that the channel ID and terms are valid. Also
-    /// checks either the escrow deposit or the credit limit. Replies with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>. This command is idempotent
-    /// for the same terms.
+    /// Opens a channel at a payer's request. Checks that the payer's wallet address belongs to the requesting peer, and that the channel ID and terms are
+    /// valid. Also checks that the deposit is held in escrow or fits within the payer's credit limit. Replies with <see cref="PayeeChannelView"/> or a
+    /// <see cref="Refusal"/>. Repeating the command with the same terms has no further effect.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerPeerId">The ID of the payer that requests the channel.</param>
@@ -30,15 +30,15 @@ public static class PayeeChannelCommands
         : IPayeeChannelMessage;
 
     /// <summary>
-    /// Opens a channel that already exists in the escrow contract of a configured chain. The channel must pay this peer's wallet in the token configured for
-    /// that chain. It must not be finalized or have a pending close request. The payer ID is <c>eip155:{chainId}:{0x…}</c>. Replies and idempotency are the
-    /// same as for <see cref="Open"/>.
+    /// Starts accepting payments on a channel that a payer has already created in the escrow contract of a configured chain. The channel must pay this peer's
+    /// wallet in the token configured for that chain. The channel must not be finalized or have a pending close request. The payer ID is
+    /// <c>eip155:{chainId}:{0x…}</c>. Like the <see cref="Open"/> command, this command is idempotent, and it has the same replies.
     /// </summary>
     public sealed record OpenOnChain(ChannelId ChannelId, ulong ChainId, ChannelDomain Domain) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Verifies the voucher for a request and deducts the price from the balance, which is the accepted amount minus the spent amount. Both changes are
-    /// persisted before the reply. If the balance already covers the price, the voucher does not need to raise the accepted amount. Replies with
+    /// Verifies the voucher for a request, and deducts the request's price from the channel's unspent balance. The voucher and the deduction are persisted
+    /// before the reply is sent. If the balance already covers the price, the voucher does not need to add any funds. Replies with
     /// <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.
     /// </summary>
     public sealed record Accept(ChannelId ChannelId, PayerId PayerPeerId, string RequestId, Voucher Voucher, Amount Price, string? Memo = null)
@@ -52,16 +52,15 @@ public static class PayeeChannelCommands
     }
 
     /// <summary>
-    /// Verifies a voucher that is not tied to a request, and adds the new funds to the channel's balance. A voucher for no more than the amount already
-    /// accepted is acknowledged but has no effect. The replies are the same as for <see cref="Accept"/>.
+    /// Verifies a voucher that is not tied to a request, and adds the new funds to the channel's balance. If the voucher does not exceed the total already
+    /// accepted, it is acknowledged but has no effect. The replies are the same as for the <see cref="Accept"/> command.
     /// </summary>
     public sealed record AddToBalance(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Deducts an amount from the balance, which is the accepted amount minus the spent amount. The deduction is persisted before the reply, so wait for the
-    /// reply before serving the request. A retry with the same request ID and amount is not charged again. Replies with <see cref="VoucherAccepted"/>. If the
-    /// balance is too low, replies with a <see cref="VoucherRefused"/> that has the code PAYMENT_INSUFFICIENT and the cumulative amount that the next voucher
-    /// must reach.
+    /// Deducts an amount from the channel's unspent balance. The deduction is persisted before the reply is sent, so wait for the reply before serving the
+    /// request. A retry with the same request ID and amount is not charged again. Replies with <see cref="VoucherAccepted"/>. If the balance is too low,
+    /// replies with <see cref="VoucherRefused"/> and the code PAYMENT_INSUFFICIENT. That reply states the cumulative amount that the next voucher must reach.
     /// </summary>
     public sealed record Spend(ChannelId ChannelId, PayerId PayerId, string RequestId, Amount Amount, string? Memo = null) : IPayeeChannelMessage;
 
@@ -94,9 +93,9 @@ public static class PayeeChannelCommands
     }
 
     /// <summary>
-    /// Makes the payment status of a request final and persists it. If the request is unpaid, any later voucher for it is rejected. The payer can therefore
-    /// rely on the status even while a voucher is in transit. A streaming request is not charged for any further tokens. The replies are the same as for
-    /// <see cref="Get"/>.
+    /// Makes the payment status of a request final, and persists that status. If the request is unpaid, any voucher that arrives for it later is rejected. The
+    /// payer can therefore rely on the status even if its voucher is still in transit. If the request is a stream, no further tokens are charged. The replies
+    /// are the same as for the <see cref="Get"/> command.
     /// </summary>
     public sealed record Resolve(ChannelId ChannelId, PayerId PayerPeerId, string RequestId) : IPayeeChannelMessage;
 
@@ -121,7 +120,7 @@ public static class PayeeChannelCommands
     /// <param name="FinalVoucher">The final voucher, or null to settle the amount accepted so far. Only this peer may pass null.</param>
     public sealed record Close(ChannelId ChannelId, PayerId PayerId, Voucher? FinalVoucher) : IPayeeChannelMessage
     {
-        /// <summary>The total that the payer says was refunded for failed calls, in micro-units, or null if the payer did not report a total.</summary>
+        /// <summary>The total of the refunds for failed calls, according to the payer, in micro-units. Null if the payer did not report a total.</summary>
         public ulong? CallRefundsMicro { get; init; }
     }
 
@@ -146,10 +145,10 @@ public static class PayeeChannelCommands
 /// <summary>The EIP-712 domain name of a channel's vouchers. The domain version is always "1".</summary>
 public enum ChannelDomain
 {
-    /// <summary>The <c>EVM Payment Channel</c> domain (draft-evm-session).</summary>
+    /// <summary>The domain name <c>EVM Payment Channel</c>, as defined by the draft-evm-session specification.</summary>
     Native,
 
-    /// <summary>The <c>Tempo Stream Channel</c> domain (mppx sessionLegacy).</summary>
+    /// <summary>The domain name <c>Tempo Stream Channel</c>, as used by <c>sessionLegacy</c> in the mppx library.</summary>
     Legacy,
 }
 
@@ -181,8 +180,8 @@ public enum ChannelPhase
 public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered) : IVoucherReply
 {
     /// <summary>
-    /// Whether the request was paid before the channel's actor last restarted. Such a request may have been served before a crash. If it is not currently
-    /// running, it must not be served again.
+    /// Whether the request was paid before the channel's actor last restarted. Such a request may already have been served before a crash, so the tool must not
+    /// be started for it again. A run that is still in progress can continue.
     /// </summary>
     public bool WasPaidBeforeRecovery { get; init; }
 }
@@ -224,7 +223,9 @@ public sealed record PayeeChannelView(
     /// <summary>The EIP-155 chain ID in the vouchers' signing domain.</summary>
     public ulong ChainId { get; init; }
 
-    /// <summary>The time at which the payer requested closure from the escrow, in Unix seconds, or 0 if closure was not requested.</summary>
+    /// <summary>
+    /// The time at which the payer asked the escrow contract to close the channel, in Unix seconds. The value is 0 if the payer has not asked.
+    /// </summary>
     public ulong CloseRequestedAt { get; init; }
 
     /// <summary>The amount settled so far. The value is final once the channel is closed.</summary>
@@ -236,13 +237,15 @@ public sealed record PayeeChannelView(
     /// <summary>The total refunded for failed calls. This amount is excluded from the spent amount.</summary>
     public Amount CallRefunds { get; init; }
 
-    /// <summary>The refund record of the queried request, or null if the request was not refunded.</summary>
+    /// <summary>The signed refund for the request whose ID was given in the query, or null if that request was not refunded.</summary>
     public byte[]? RequestRefund { get; init; }
 
-    /// <summary>Whether the queried request's tool is still running, and can therefore still fail.</summary>
+    /// <summary>Whether the tool is still running for the request whose ID was given in the query. If so, the call can still fail.</summary>
     public bool RequestRunning { get; init; }
 
-    /// <summary>Whether this peer's process exited while the tool was running for the queried request, so that the outcome was never reported.</summary>
+    /// <summary>
+    /// Whether the outcome was lost for the request whose ID was given in the query. This happens if this peer's process exits while the tool is running.
+    /// </summary>
     public bool RequestLost { get; init; }
 }
 

@@ -1,8 +1,8 @@
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// Identifies a payer by its peer ID, or as <c>eip155:{chainId}:{0x…}</c> in lowercase if only its address is known. Callers of free tools also have a payer
-/// ID.
+/// Identifies a payer by its peer ID. If only the payer's wallet address is known, the ID is <c>eip155:{chainId}:{0x…}</c> in lowercase. Callers of free tools
+/// also have a payer ID.
 /// </summary>
 /// <param name="Value">The string form used in the API and in journals.</param>
 public readonly record struct PayerId(string Value)

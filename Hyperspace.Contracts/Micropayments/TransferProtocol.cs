@@ -6,10 +6,10 @@ namespace Hyperspace.Contracts.Micropayments;
 public static class TransferCommands
 {
     /// <summary>
-    /// Closes an outgoing channel, then opens a channel to the same payee on another chain. The new deposit equals the amount refunded from the old channel.
-    /// Tokens are not bridged: the refund goes to this peer's wallet on the source chain, and the deposit comes from its wallet on the target chain. The
-    /// transfer resumes after a restart. This command is idempotent for the same channel and chain. Replies with <see cref="ChannelTransferView"/> once the
-    /// transfer is persisted, or with a <see cref="Refusal"/>.
+    /// Closes an outgoing channel, then opens a channel to the same payee on another chain. The new deposit equals the amount refunded from the old channel. No
+    /// tokens are bridged between the chains. The refund goes to this peer's wallet on the source chain, and the new deposit comes from this peer's wallet on
+    /// the target chain. The transfer resumes after a restart. This command is idempotent for the same channel and chain. Replies with
+    /// <see cref="ChannelTransferView"/> once the transfer is persisted, or with a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Begin(ChannelId ChannelId, ulong ToChainId);
 

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Hyperspace.Contracts.Money;
 
 /// <summary>
-/// A non-negative amount of money in one currency, stored as an integer count of micro-units (6 decimal places). Operations throw instead of mixing currencies,
-/// rounding, overflowing or producing a negative result.
+/// A non-negative amount of money in one currency, stored as an integer count of micro-units (6 decimal places). An operation throws an exception if it would
+/// mix currencies, require rounding, overflow or produce a negative result.
 /// </summary>
 /// <param name="MicroUnits">The amount in millionths of the currency unit.</param>
 /// <param name="Currency">The currency of the amount.</param>

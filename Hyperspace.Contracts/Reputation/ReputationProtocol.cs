@@ -3,30 +3,32 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Contracts.Reputation;
 
-/// <summary>Counts how often the outcomes that another peer (the author) published agree with the outcomes that this peer observed itself.</summary>
+/// <summary>Counts how often the run outcomes published by another peer agree with the outcomes that this peer observed itself.</summary>
 /// <param name="PeerId">The author's peer ID.</param>
 /// <param name="Agreed">The number of local outcomes that the author's data predicts correctly.</param>
 /// <param name="Disagreed">The number of local outcomes that the author's data predicts incorrectly.</param>
 public sealed record Replay(string PeerId, double Agreed, double Disagreed);
 
-/// <summary>The names of the comparisons, called sources, that measure how reliable other peers' published outcomes are.</summary>
+/// <summary>
+/// The names of the checks that measure whether other peers report their run outcomes reliably. Each check is one source of evidence for a peer's reputation.
+/// </summary>
 public static class ReplaySources
 {
     /// <summary>
-    /// The name of the check that compares the outcomes that a peer published with those of all other peers. The result is used while this peer has observed
-    /// few outcomes itself.
+    /// The name of the reputation check that compares one peer's published run outcomes with those of the rest of the network. The check is used while the
+    /// local peer has too few observations of its own.
     /// </summary>
     public const string Consensus = "consensus";
 
     /// <summary>
-    /// The name of the check that compares another peer's recently published outcomes with those that this peer observed. It quickly detects a peer that starts
-    /// lying. The result can lower the trust in a peer but never raise it.
+    /// The name of the reputation check that compares another peer's recent run outcomes with local observations. This check quickly detects a peer that starts
+    /// lying. It can lower the trust in that peer but never raise it.
     /// </summary>
     public const string Recent = "recent";
 
     /// <summary>
-    /// The name of the check that compares the outcome totals that another peer currently publishes with the latest outcomes that this peer observed. A peer
-    /// that merely copied this peer's outcomes also passes the check.
+    /// The name of the reputation check for the success and failure counts that another peer publishes for search ranking. The check compares those counts with
+    /// the latest local observations. Note that a peer can pass this check merely by copying the locally observed outcomes.
     /// </summary>
     public const string Matrix = "matrix";
 
@@ -34,21 +36,22 @@ public static class ReplaySources
     private const string PredictionsPrefix = "foretold:";
 
     /// <summary>
-    /// Returns the name of the check that compares another peer's runs of a task type with the outcomes that this peer observed. The check of published outcome
-    /// totals covers the same outcomes, so the counts of the two checks are not added together.
+    /// Returns the name of the reputation check that compares another peer's runs of a task type with local observations. The same outcomes are also checked as
+    /// part of that peer's search ranking statistics. To avoid double counting, the results of the two checks are not added together.
     /// </summary>
     public static string TaskType(string taskType) => TaskTypePrefix + taskType;
 
-    /// <summary>Returns whether a source name was created by <see cref="TaskType"/>.</summary>
+    /// <summary>Returns whether the name of a reputation check was created by the <see cref="TaskType"/> method.</summary>
     public static bool IsTaskType(string source) => source.StartsWith(TaskTypePrefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns the name of the check that measures how well another peer's data predicts the outcomes that this peer observes later. The data is either outcome
-    /// totals (<see cref="Matrix"/>) or runs (<see cref="TaskType"/>). Each new outcome adds to the counts.
+    /// Returns the name of the reputation check that measures how well another peer's published data predicts later local outcomes. The data is either search
+    /// ranking statistics (<see cref="Matrix"/>) or runs (<see cref="TaskType"/>). The counts of correct and incorrect predictions accumulate with each new
+    /// outcome.
     /// </summary>
     public static string Predictions(string source) => PredictionsPrefix + source;
 
-    /// <summary>Returns whether a source name was created by <see cref="Predictions"/>.</summary>
+    /// <summary>Returns whether the name of a reputation check was created by the <see cref="Predictions"/> method.</summary>
     public static bool IsPredictions(string source) => source.StartsWith(PredictionsPrefix, StringComparison.Ordinal);
 }
 
@@ -56,16 +59,14 @@ public static class ReplaySources
 public static class ReputationCommands
 {
     /// <summary>
-    /// Reports how well other peers' published outcomes agree with those that this peer observed. The report replaces the previous report from the same source.
-    /// No reply is sent.
+    /// Reports how well the run outcomes that other peers published agree with local observations. Each report comes from one named check and replaces that
+    /// check's previous report. No reply is sent.
     /// </summary>
     /// <param name="Source">A source name from <see cref="ReplaySources"/>.</param>
     /// <param name="Replays">The absolute counts, with one entry per author.</param>
     public sealed record Replayed(string Source, IReadOnlyList<Replay> Replays);
 
-    /// <summary>
-    /// Reports how well the data that other peers published earlier predicted the outcomes that this peer has just observed. No reply is sent.
-    /// </summary>
+    /// <summary>Reports how accurately other peers' published data predicted the latest local run outcomes. No reply is sent.</summary>
     /// <param name="Source">The source name: <see cref="ReplaySources.Matrix"/> or a result of <see cref="ReplaySources.TaskType"/>.</param>
     /// <param name="Added">The counts to add, with one entry per author.</param>
     public sealed record Predicted(string Source, IReadOnlyList<Replay> Added);
@@ -81,8 +82,8 @@ public static class ReputationCommands
     public sealed record CallCompleted(string PeerId, bool Ok, PaidCall? Paid = null, SessionId? SessionId = null);
 
     /// <summary>
-    /// Records a rating from the agent. The rating applies to one peer, to all peers paid in a session, or to the payee of a request. Set exactly one of the
-    /// three IDs. This peer always counts the rating in full, but gossips it only if it has a receipt from the rated peer. Replies with
+    /// Records an agent's rating of other peers. Set exactly one ID to select whom to rate: a single peer, all peers paid in a session, or the payee of a
+    /// request. The rating always has its full weight locally. It is gossiped only if the rated peer issued a payment receipt. Replies with
     /// <see cref="PeersRated"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="PeerId">The ID of the peer to rate.</param>
@@ -99,8 +100,8 @@ public static class ReputationCommands
 }
 
 /// <summary>
-/// The payer's own record of a paid call. Because the payer keeps the cost and time itself, the payee cannot use its receipt to make the payment appear smaller
-/// or older.
+/// The payer's own record of the cost and time of a paid call. The payer keeps this record because a payee's receipt could understate the amount or backdate
+/// the payment.
 /// </summary>
 /// <param name="Cost">The amount paid.</param>
 /// <param name="StartedAt">The time at which the call started.</param>

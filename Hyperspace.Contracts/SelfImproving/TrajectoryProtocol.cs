@@ -66,14 +66,14 @@ public static class TrajectoryCommands
         : ITaskTypeMessage
     {
         /// <summary>
-        /// The ID of a failed run with the same input that this run tries to correct. Such a correction is tracked separately and never counts as an
+        /// The ID of a failed run that this run tries to correct. Both runs must have the same input. A correction is tracked separately and never counts as an
         /// independent success.
         /// </summary>
         public string? Repairs { get; init; }
 
         /// <summary>
-        /// The ID of the learning context (playbook entries and example runs) that the agent was given for this run. The run's outcome counts once for or
-        /// against each item in that context.
+        /// The ID of the learning context (playbook entries and example runs) that the agent was given for this run. Each item in that context receives one
+        /// positive or negative vote, depending on the run's outcome.
         /// </summary>
         public string? ContextId { get; init; }
     }
@@ -125,8 +125,8 @@ public static class TrajectoryCommands
         public int? TokenBudget { get; init; }
 
         /// <summary>
-        /// The ID of the session in which the agent will do the run. When a run is recorded with this session ID, its outcome counts for or against the items
-        /// in the returned context. Passing the context ID has the same effect.
+        /// The ID of the session in which the agent will do the run. When a run is later recorded with this session ID, its outcome is used to rate the
+        /// returned playbook entries and examples. Recording the run with the returned context ID has the same effect.
         /// </summary>
         public string? SessionId { get; init; }
     }
@@ -158,8 +158,8 @@ public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replace
 public sealed record CurriculumGoal(string Goal, string Input, double SuccessRate, long Attempts, double Value, string Why)
 {
     /// <summary>
-    /// The ID of the newest failed run for this goal that no later run has corrected, or null if there is none. To record a correction, pass this ID in
-    /// <see cref="TrajectoryCommands.Record.Repairs"/>.
+    /// The ID of the most recent run for this goal that failed and has not been corrected. Null if there is no such run. To record a correction, pass this ID
+    /// in <see cref="TrajectoryCommands.Record.Repairs"/>.
     /// </summary>
     public string? FailedTrajectoryId { get; init; }
 }
@@ -178,7 +178,7 @@ public sealed record TrajectoryMatches(IReadOnlyList<TrajectoryView> Trajectorie
 /// <param name="Full">Whether the run is complete. If false, its strings are truncated.</param>
 public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 
-/// <summary>A playbook entry: one sentence of advice with its usage counters.</summary>
+/// <summary>A playbook entry: one sentence of advice, with counts of how often it was helpful or harmful.</summary>
 /// <param name="Id">The bullet ID, which is a hash of the task type, section and text. The ID is the same on every peer.</param>
 /// <param name="Section">The playbook section, such as "tools", "providers", "parameters", "pitfalls", "strategies" or "insights".</param>
 /// <param name="Text">The advice, as one sentence.</param>
@@ -191,7 +191,10 @@ public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 /// <param name="Authors">The number of trusted peers whose runs or reflections produced the bullet, or 0 if only strangers did.</param>
 public sealed record BulletView(string Id, string Section, string Text, ulong Helpful, ulong Harmful, double Score, IReadOnlyList<string> Sources, int Authors)
 {
-    /// <summary>The time at which the oldest stored evidence for this playbook entry was signed, according to the signer's clock.</summary>
+    /// <summary>
+    /// The time at which this playbook entry was first learned. The value is the timestamp of the oldest stored record that supports the entry, according to
+    /// the clock of the peer that signed that record.
+    /// </summary>
     public DateTimeOffset? LearntAt { get; init; }
 }
 

@@ -1,6 +1,6 @@
 namespace Hyperspace.Contracts.State;
 
-/// <summary>The ID of a session, such as <c>ses_…</c>. The ID is local to its peer.</summary>
+/// <summary>The ID of a session, such as <c>ses_…</c>. The ID is meaningful only on the peer that created the session.</summary>
 /// <param name="Value">The string form used in the API and in journals.</param>
 public readonly record struct SessionId(string Value)
 {

@@ -21,8 +21,9 @@ public static class SessionCommands
     public sealed record Begin(SessionId SessionId, string? AgentId, Amount Max, string? Context) : ISessionMessage;
 
     /// <summary>
-    /// Reserves part of the budget before an operation runs. The reservation is later committed or released. Replies with <see cref="Reserved"/> or a refusal
-    /// (BUDGET_EXCEEDED, SESSION_ENDED or SESSION_NOT_FOUND). This command is idempotent for the same reservation ID and amount.
+    /// Reserves part of the budget before an operation runs. The reserved amount is later either charged (committed) or released. Replies with
+    /// <see cref="Reserved"/> or a refusal (BUDGET_EXCEEDED, SESSION_ENDED or SESSION_NOT_FOUND). This command is idempotent for the same reservation ID and
+    /// amount.
     /// </summary>
     /// <param name="SessionId">The session ID.</param>
     /// <param name="ReservationId">The reservation ID, which is also the request ID of the payment.</param>
@@ -51,8 +52,8 @@ public static class SessionCommands
     public sealed record LookUpIdempotencyKey(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ISessionMessage;
 
     /// <summary>
-    /// Completes a reservation by charging <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with a
-    /// <see cref="SessionView"/>, which includes the operation's trace step only if this command added the step.
+    /// Completes a budget reservation by charging <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with a
+    /// <see cref="SessionView"/>. The reply includes the step that was added to the session's trace, unless the reservation had already been completed.
     /// </summary>
     public sealed record Commit(SessionId SessionId, string ReservationId, Amount Cost, TraceStep Step) : ISessionMessage
     {
@@ -71,7 +72,10 @@ public static class SessionCommands
     /// <summary>Releases a reservation and returns its amount to the budget. This command is idempotent. Replies with <see cref="SessionView"/>.</summary>
     public sealed record Release(SessionId SessionId, string ReservationId, TraceStep Step) : ISessionMessage
     {
-        /// <summary>Whether the operation may have been executed. If true, its idempotency key stays in use. If false, the key can be reused.</summary>
+        /// <summary>
+        /// Whether the operation may have been executed. If true, the operation's idempotency key cannot start another operation. If false, the key can be
+        /// reused.
+        /// </summary>
         public bool MayHaveRun { get; init; }
     }
 
@@ -83,14 +87,14 @@ public static class SessionCommands
 
     /// <summary>
     /// Notifies a session that one of this peer's outgoing channels received a refund. If the session is waiting for that refund, it queries the channel
-    /// immediately instead of at its next poll. The command has no effect until the caller has committed or released the reservation. The sender does not wait
-    /// for a reply.
+    /// immediately instead of at its next poll. The command is ignored while the refunded call is still running in this process. The sender does not wait for a
+    /// reply.
     /// </summary>
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// Stores the result of a completed operation after that result was lost and then recovered. <see cref="LookUpIdempotencyKey"/> then returns the result.
-    /// The operation's trace step is replaced, but its cost stays the same. Has no effect if the result is already known. Replies with
+    /// Stores an operation's result that was recorded as lost but has since been recovered. Later <see cref="LookUpIdempotencyKey"/> commands return this
+    /// result. The operation's step in the session's trace is replaced, but the cost stays the same. Has no effect if the result is already known. Replies with
     /// <see cref="SessionView"/>.
     /// </summary>
     public sealed record RestoreResult(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Result) : ISessionMessage;

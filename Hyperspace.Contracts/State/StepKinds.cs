@@ -1,6 +1,6 @@
 namespace Hyperspace.Contracts.State;
 
-/// <summary>The kinds of trace step that are shared by several components of a peer.</summary>
+/// <summary>The kinds of step in a session's trace that more than one component of a peer uses.</summary>
 public static class StepKinds
 {
     /// <summary>A tool call.</summary>

@@ -92,7 +92,7 @@ public static class TaskCommands
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Asks a task what happened to the budget that a session reserved for it. Replies with <see cref="PaymentStatus"/>.</summary>
+    /// <summary>Asks a task how much of the budget that a session reserved for the task was actually spent. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;
 
     /// <summary>Lists this peer's tasks, newest first. Replies with <see cref="TaskList"/>.</summary>
@@ -102,14 +102,15 @@ public static class TaskCommands
     public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100);
 
     /// <summary>
-    /// Creates a plan with the user's planner model, without starting the task. Replies with <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.
+    /// Creates a plan for a task without starting the task. The plan is written by the language model that the user configured as the planner. Replies with
+    /// <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Input">The task's input as JSON text.</param>
     public sealed record Plan(string Input);
 
     /// <summary>
-    /// The prefix that marks a session's budget reservation as belonging to a task. The reservation stores this prefix and the task ID in place of a payment
-    /// channel's key.
+    /// The prefix that marks a session's budget reservation as belonging to a task. A reservation normally stores the key of a payment channel. For a task, it
+    /// stores this prefix followed by the task ID instead.
     /// </summary>
     public const string ChannelPrefix = "task:";
 }

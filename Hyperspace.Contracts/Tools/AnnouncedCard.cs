@@ -4,8 +4,8 @@ using System.Text;
 namespace Hyperspace.Contracts.Tools;
 
 /// <summary>
-/// An A2A agent card, as announced by the agent's peer. The card's contents are unverified claims by the agent. The peer's signature proves who announced the
-/// card.
+/// An A2A agent card that a peer announced to the network. The card's contents are the agent's own claims and are not verified. The announcement's signature
+/// proves only which peer announced the card.
 /// </summary>
 /// <param name="Sha256">The SHA-256 hash of the card's UTF-8 bytes, in lowercase hex.</param>
 /// <param name="Json">The exact JSON text of the card, or null if the card must be requested from the announcing peer.</param>

@@ -27,7 +27,7 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
 
     /// <summary>
     /// Returns the total cost of the first <paramref name="tokens"/> tokens of a stream. Only the total is rounded up to a whole micro-unit, so the cost does
-    /// not depend on how the tokens are split into batches. To get the cost of one batch, subtract the total before it from the total after it.
+    /// not depend on how the tokens are split into batches. The cost of one batch is the amount by which that batch increases the total.
     /// </summary>
     /// <exception cref="OverflowException">The cost exceeds the maximum amount.</exception>
     public Amount GetCost(long tokens)
@@ -73,7 +73,10 @@ public static class ToolCommands
     /// </summary>
     public sealed record Register(ToolDefinition Definition, ToolProvider Provider)
     {
-        /// <summary>Whether the caller omitted the price. If true, the command cannot replace a paid tool, because that would make the tool free.</summary>
+        /// <summary>
+        /// Whether the caller omitted the price. If true, the command is refused when it would replace a paid tool, so that the tool does not become free by
+        /// accident.
+        /// </summary>
         public bool IsPriceOmitted { get; init; }
     }
 
@@ -181,7 +184,8 @@ public static class ToolCommands
     public sealed record Discover(string? Query, IReadOnlyList<string> Capabilities, double? MinReputation, Amount? MaxPrice, int Limit, TimeSpan Timeout)
     {
         /// <summary>
-        /// The default <see cref="MinScore"/>. An unrelated tool scores 0, and a tool that matches only one common word scores about this value.
+        /// The default value of <see cref="MinScore"/>. It is roughly the score of a tool that matches only one common word of the query. An unrelated tool
+        /// scores 0.
         /// </summary>
         public const double DefaultMinScore = 0.1;
 
@@ -195,8 +199,8 @@ public static class ToolCommands
     public sealed record Invoke(ToolId ToolId, string Params, SessionId SessionId, TimeSpan Timeout)
     {
         /// <summary>
-        /// The maximum price to pay. If null, the limit is the price that <see cref="Discover"/> last reported for the tool, or the price that this peer last
-        /// paid for it.
+        /// The maximum price to pay. If null, the limit is the tool's last known price, from either a <see cref="Discover"/> command or an earlier payment by
+        /// this peer.
         /// </summary>
         public ToolPrice? MaxPrice { get; init; }
 
@@ -214,9 +218,9 @@ public static class ToolCommands
     }
 
     /// <summary>
-    /// Calls a local or remote streaming tool, paying per token from the session's budget. The sender receives the tokens in <see cref="StreamedTokens"/>
-    /// batches. It must reply to each batch with <see cref="TokensAcknowledged"/> before the next batch is sent. The final message is an
-    /// <see cref="InvocationResult"/> without content, or a <see cref="Refusal"/>.
+    /// Calls a local or remote streaming tool, paying per token from the session's budget. The actor that sent this command receives the tokens in
+    /// <see cref="StreamedTokens"/> batches. That actor must reply to each batch with <see cref="TokensAcknowledged"/> before the next batch is sent. The final
+    /// message is an <see cref="InvocationResult"/> without content, or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="ToolId">The tool ID.</param>
     /// <param name="Params">The tool's parameters, as the text of a JSON object.</param>

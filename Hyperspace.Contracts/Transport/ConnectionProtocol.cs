@@ -14,7 +14,7 @@ public static class ConnectionCommands
 
     /// <summary>
     /// Subscribes the sender to <see cref="PeerUp"/>, <see cref="PeerChanged"/> and <see cref="PeerDown"/> events until the sender stops or unsubscribes.
-    /// Replies with <see cref="ConnectionsSubscribed"/>. That reply is sent again whenever the subscriber may have missed events.
+    /// Replies with <see cref="ConnectionsSubscribed"/>, which lists the connected peers. A new list is sent whenever the subscriber may have missed events.
     /// </summary>
     public sealed record Subscribe;
 

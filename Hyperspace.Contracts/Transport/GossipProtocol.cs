@@ -7,8 +7,8 @@ public static class GossipCommands
     public sealed record Publish(string Topic, byte[] Data);
 
     /// <summary>
-    /// Subscribes the sender to a topic. The sender receives a <see cref="GossipReceived"/> for each message until it stops or unsubscribes. Replies with
-    /// <see cref="GossipSubscribed"/>.
+    /// Subscribes the sender to a topic. Each message on the topic is delivered as a <see cref="GossipReceived"/> until the subscribing actor stops or
+    /// unsubscribes. Replies with <see cref="GossipSubscribed"/>.
     /// </summary>
     /// <param name="Topic">The topic name.</param>
     /// <param name="IncludeLocal">Whether to also deliver messages that this peer publishes.</param>
@@ -31,15 +31,15 @@ public sealed record GossipSubscribed(string Topic);
 public sealed record GossipReceived(string Topic, string From, byte[] Data)
 {
     /// <summary>
-    /// The record that the topic's validator parsed from the payload. Null if the validator parsed nothing, or if the message was forwarded from another
-    /// process of this peer.
+    /// The parsed form of the message, produced when the message was validated. Null if validation did not parse the message, or if the message was forwarded
+    /// from another process of this peer.
     /// </summary>
     [System.Runtime.Serialization.IgnoreDataMember]
     public object? Record { get; init; }
 }
 
 /// <summary>
-/// A batch of messages for one topic. The messages either arrived by gossip, or were missed and later fetched from a connected peer. The receiver replies with
+/// A batch of messages for one topic. Each message either arrived by gossip or was fetched from a connected peer to fill a gap. The receiver replies with
 /// <c>Done</c> after it has merged the messages into its state.
 /// </summary>
 public sealed record GossipBatch(IReadOnlyList<GossipReceived> Messages);

@@ -7,7 +7,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Host.Cli;
 
-/// <summary>Registers the CLI commands, except those that need only the libp2p layer.</summary>
+/// <summary>Registers the CLI commands, except <c>net</c> and <c>mcp</c>, which are registered separately.</summary>
 internal static class CommandRegistration
 {
     public static void AddTo(RootCommand root)

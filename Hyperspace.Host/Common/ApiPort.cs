@@ -53,8 +53,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     }
 
     /// <summary>
-    /// Returns the listening socket for the API server. If this process was forwarding connections to the previous leader, returns that same socket without
-    /// closing it.
+    /// Returns the listening socket for the API server. If this process already has a socket that it used to forward connections to the previous leader, that
+    /// socket is reused without being closed.
     /// </summary>
     /// <exception cref="CommandException">The port is unavailable.</exception>
     public async Task<Socket> AcquireSocketAsync()
@@ -97,7 +97,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
 
     /// <summary>
     /// Starts listening on the default API port in addition to this process's own port. The previous leader may have used the default port, and some clients
-    /// connect only there.
+    /// never try any other port.
     /// </summary>
     private void AcquireDefaultPort(IPEndPoint local)
     {
@@ -118,8 +118,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     }
 
     /// <summary>
-    /// Binds the configured port. If the default port is already in use, a process in a cluster binds a free port instead, because several such processes can
-    /// share a machine. Clients read the actual port from the URL file.
+    /// Binds the configured API port. In a cluster, several processes can share a machine. A cluster process therefore falls back to a free port if the default
+    /// port is already in use. Clients read the actual port from the file that holds the API's URL.
     /// </summary>
     private Socket Bind()
     {

@@ -27,7 +27,9 @@ internal static class LenientJsonExtensions
             ? time
             : null;
 
-    /// <summary>Returns the text of a message's content, which is either a string or a list of blocks whose texts are joined.</summary>
+    /// <summary>
+    /// Returns the text of a message's content. The content is either a string or a list of blocks. For a list, the texts of the blocks are joined.
+    /// </summary>
     public static string JoinTextBlocks(this JsonElement? content) =>
         content switch
         {

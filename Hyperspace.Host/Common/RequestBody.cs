@@ -7,18 +7,21 @@ namespace Hyperspace.Host.Common;
 
 /// <summary>
 /// Reads HTTP request bodies up to a size limit. An oversized body is rejected as soon as it is detected. Kestrel then reads and discards the rest for up to
-/// five seconds, so that a client that is still sending gets the error response instead of a broken pipe.
+/// five seconds. This lets a client that is still sending receive the error response instead of a broken pipe.
 /// </summary>
 internal static class RequestBody
 {
-    /// <summary>The maximum number of body bytes to read and discard before closing the connection, including chunk framing.</summary>
+    /// <summary>
+    /// The maximum number of bytes of an oversized request body that are read and discarded before the connection is closed. The count includes the framing
+    /// bytes of chunked encoding.
+    /// </summary>
     public const int MaxDiscardedBytes = 16 * 1024 * 1024;
 
     private const int BufferSize = 64 * 1024;
 
     /// <summary>
-    /// Sets Kestrel's body size limit to <see cref="MaxDiscardedBytes"/>. An oversized body below that limit is then rejected by <see cref="ReadAsync"/>
-    /// instead of by Kestrel.
+    /// Raises Kestrel's own limit on the body size to <see cref="MaxDiscardedBytes"/>. Bodies up to that size then reach <see cref="ReadAsync"/>, which applies
+    /// the actual, lower limit.
     /// </summary>
     public static void DrainOversizedBodies(this KestrelServerLimits limits) => limits.MaxRequestBodySize = MaxDiscardedBytes;
 

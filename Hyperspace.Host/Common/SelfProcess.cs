@@ -18,7 +18,7 @@ internal static class SelfProcess
             : ("dotnet", [otherBuild ?? program.Location]);
     }
 
-    /// <summary>Creates the start info that runs this program, or another build, with the given arguments.</summary>
+    /// <summary>Creates the process start info for running this program, or another build of it, with the given arguments.</summary>
     public static ProcessStartInfo CreateStartInfo(IEnumerable<string> arguments, string? otherBuild = null)
     {
         var (file, first) = GetCommand(otherBuild);

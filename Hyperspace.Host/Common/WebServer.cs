@@ -6,7 +6,8 @@ namespace Hyperspace.Host.Common;
 internal static class WebServer
 {
     /// <summary>
-    /// Creates a web application builder with configuration reload disabled, because the file watcher would scan every folder below the working directory.
+    /// Creates a web application builder with configuration reload disabled. Reloading would start a file watcher that scans every folder below the working
+    /// directory.
     /// </summary>
     public static WebApplicationBuilder CreateBuilder() =>
         WebApplication.CreateSlimBuilder(new WebApplicationOptions { Args = ["--hostBuilder:reloadConfigOnChange=false"] });

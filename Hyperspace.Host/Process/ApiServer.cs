@@ -63,8 +63,8 @@ internal static class ApiServer
 
     /// <summary>
     /// Checks whether a request may use the local API. The Host and Origin headers must be local, which blocks DNS rebinding and malicious web pages. The
-    /// request must also carry the API token, and the peer must have started. Health checks and the dashboard's files are exempt from these last two checks.
-    /// A2A agent cards can be read without the token.
+    /// request must also carry the API token, and the peer must have started. Health checks and the dashboard's files need no token and are available during
+    /// startup. A2A agent cards can also be read without the token.
     /// </summary>
     private static async Task AuthorizeAsync(HttpContext context, RequestDelegate next, ApiToken token, PeerHealth health, TimeSpan startupTimeout)
     {

@@ -30,10 +30,10 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
-    /// <summary>The member's services while it is in a cluster, or null otherwise. Used by tests.</summary>
+    /// <summary>The service provider that this process uses while it is a cluster member, or null if it is not a member. Used by tests.</summary>
     internal IServiceProvider? Services { get; private set; }
 
-    /// <summary>Starts the join loop in the background. Call this method only once.</summary>
+    /// <summary>Starts the background loop that joins the leader's Akka cluster. Call this method only once.</summary>
     public void Start() => _running = Task.Run(RunAsync);
 
     /// <summary>
@@ -54,8 +54,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     /// <summary>
-    /// Returns the endpoint on which the leader forms its Akka cluster. Returns null if no endpoint is configured or the endpoint cannot be bound. In that
-    /// case, the leader does all the work itself.
+    /// Returns the endpoint on which the leader forms its Akka cluster. Returns null if no endpoint is configured or the endpoint cannot be bound. Without an
+    /// endpoint, followers cannot join, so the leader does all the work itself.
     /// </summary>
     public static ClusterEndpoint? GetGatewayEndpoint(DatabaseOptions database, Action<string> warn)
     {
@@ -88,7 +88,9 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
     }
 
-    /// <summary>Returns the endpoint for Akka remoting. Its port is the cluster listen port plus one, or a free port if the listen port is 0.</summary>
+    /// <summary>
+    /// Returns the endpoint for Akka remoting. Its port is one higher than the port given by <c>--cluster-listen</c>. If that port is 0, any free port is used.
+    /// </summary>
     private static ClusterEndpoint GetAkkaEndpoint(ClusterEndpoint listen) => listen.Port == 0 ? listen : listen with { Port = listen.Port + 1 };
 
     /// <summary>

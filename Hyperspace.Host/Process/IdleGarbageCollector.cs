@@ -1,8 +1,8 @@
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Runs a garbage collection when the peer is idle. This gives the operating system back the memory that was used during startup or heavy load. The runtime
-/// itself collects only when it needs more memory.
+/// Runs a garbage collection when the peer is idle, so that memory used during startup or heavy load is returned to the operating system. The .NET runtime
+/// would not do this by itself, because it collects only when it needs more memory.
 /// </summary>
 internal sealed class IdleGarbageCollector : IDisposable
 {
@@ -13,8 +13,8 @@ internal sealed class IdleGarbageCollector : IDisposable
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The number of consecutive idle intervals before a garbage collection. This is long enough for idle session actors to be passivated, so their memory is
-    /// freed too.
+    /// The number of consecutive check intervals for which the peer must be idle before a garbage collection runs. This is long enough for idle session actors
+    /// to be passivated, so their memory is freed too.
     /// </summary>
     public const int IdleIntervals = 5;
 

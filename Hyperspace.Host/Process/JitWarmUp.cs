@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Warms up the JIT in a follower process by running a paid call between two temporary peers. This compiles the code for startup and the first calls in
-/// advance, so the real peer is ready much sooner after a failover. The temporary peers have their own directories, identities and clusters, and listen on
+/// Warms up the JIT in a follower process by running a paid call between two temporary peers. The code for startup and for the first calls is then already
+/// compiled, so the real peer is ready much sooner after a failover. The temporary peers have their own directories, identities and clusters, and listen on
 /// loopback only.
 /// </summary>
 /// <param name="status">The process status that records whether the warm-up is running, or null to skip reporting.</param>
@@ -30,8 +30,8 @@ internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cancels the warm-up. Code that is already compiled remains useful. Stopping the temporary peers is left to <see cref="DisposeAsync"/>, so that it does
-    /// not take CPU time from the real peer during startup.
+    /// Cancels the warm-up. Code that is already compiled remains useful. The temporary peers are stopped later, by <see cref="DisposeAsync"/>, because
+    /// stopping them now would take CPU time from the real peer while it starts.
     /// </summary>
     public Task CancelAsync() => _stop.CancelAsync();
 

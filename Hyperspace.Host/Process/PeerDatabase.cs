@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// The leader process's access to the peer's database. It holds the lease that makes this process the leader, and copies the peer's files to the database for
-/// the next leader.
+/// Gives the cluster's leader process access to the peer's database. This type holds the lease that makes the process the leader. It also copies the peer's
+/// files to the database, so that the next leader can restore them.
 /// </summary>
 internal sealed class PeerDatabase : IAsyncDisposable
 {

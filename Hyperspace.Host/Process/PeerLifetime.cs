@@ -5,8 +5,8 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Starts and stops the peer's services. They start after the API server, so that the server can report startup progress. They stop after the server has
-/// stopped accepting calls.
+/// Starts and stops the peer's services. The services start after the API server, so that the server can report startup progress. On shutdown, the services
+/// keep running until the server has stopped accepting calls.
 /// </summary>
 internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycleService
 {

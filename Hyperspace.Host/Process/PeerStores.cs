@@ -26,8 +26,8 @@ namespace Hyperspace.Host.Process;
 internal static class PeerStores
 {
     /// <summary>
-    /// The manifests of all components, combined into one. It is built only when accessed and is not cached, so a peer that starts without a database never
-    /// builds it.
+    /// The combined list of the data that all components persist. The list is rebuilt on each access instead of being cached, so a peer that starts without a
+    /// database never has to build it.
     /// </summary>
     public static StoreManifest All =>
         StoreManifest.Combine(

@@ -4,9 +4,9 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// An empty data directory that a backup is being restored into. The directory may be a volume or a service's directory, which cannot be replaced by renaming
-/// another directory. The files are therefore written to a staging folder inside it, and moved into place once all are written. If the staging folder still
-/// contains files, the restore was interrupted. In that case, no peer can start in the directory, and the next restore starts over.
+/// An empty data directory that a backup is being restored into. The directory may be a mounted volume or belong to a system service, so it cannot always be
+/// replaced by a rename. The files are therefore written to a staging folder inside the directory, and moved into place once all are written. Files left in the
+/// staging folder show that a restore was interrupted. In that case, no peer can start in the directory, and the next restore starts over.
 /// </summary>
 internal sealed class RestoreDirectory : IDisposable
 {
@@ -71,7 +71,7 @@ internal sealed class RestoreDirectory : IDisposable
     }
 
     /// <summary>
-    /// Releases the lock. If the restore was not committed, the directory is emptied. It is then also deleted if it was created for this restore.
+    /// Releases the lock on the data directory. If the restore was not committed, the directory is emptied, or deleted if it was created for this restore.
     /// </summary>
     public void Dispose()
     {

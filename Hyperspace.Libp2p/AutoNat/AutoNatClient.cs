@@ -10,8 +10,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.AutoNat;
 
 /// <summary>
-/// Determines whether this peer can be dialed from the public internet (libp2p/specs autonat). It periodically asks a connected peer to dial back, and derives
-/// the reachability from the responses. While the reachability is Public, the addresses at which a dial-back succeeded are announced to other peers.
+/// Determines whether this peer can be dialed from the public internet (libp2p/specs autonat). The client periodically asks a connected AutoNAT server to dial
+/// this peer back, and decides based on the responses. While this peer is publicly reachable, the addresses at which a dial-back succeeded are announced to
+/// other peers.
 /// </summary>
 public sealed class AutoNatClient : IAsyncDisposable
 {
@@ -73,7 +74,7 @@ public sealed class AutoNatClient : IAsyncDisposable
     /// <summary>Starts sending periodic dial-back requests.</summary>
     public void Start() => _running = Task.Run(RunAsync);
 
-    /// <summary>Requests a dial-back from one peer. Only Ok and DialError responses count toward the reachability.</summary>
+    /// <summary>Asks an AutoNAT server to dial this peer back. Only Ok and DialError responses are used to decide whether this peer is reachable.</summary>
     /// <exception cref="IOException">The peer is unreachable, does not support AutoNAT, or violated the protocol.</exception>
     public async Task<DialBackStatus> RequestDialBackAsync(PeerId peer, CancellationToken cancellationToken = default)
     {
@@ -235,8 +236,8 @@ public sealed class AutoNatClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the peer's network prefix (IPv4 /16 or IPv6 /32). Each prefix has one vote on this peer's reachability. The prefixes are broad so that one
-    /// operator cannot cast many votes.
+    /// Returns the network prefix (IPv4 /16 or IPv6 /32) of an AutoNAT server. All servers with the same prefix share one vote on whether the local peer is
+    /// reachable. The prefixes are broad so that one operator cannot cast many votes.
     /// </summary>
     private string? GetNetworkPrefix(PeerId peer) =>
         _switch.GetRemoteAddress(peer) is { } address && IpGroup.GetIpAddress(address) is { } ip

@@ -79,8 +79,9 @@ internal static class AutoNatMessages
             ];
 
     /// <summary>
-    /// Returns the addresses at which this peer may be reachable. These include its listen addresses. They also include each IP address that other peers have
-    /// observed for it, combined with its listen ports. That combination often works because a router that forwards a port usually keeps the port number.
+    /// Returns the addresses at which this peer may be reachable, including its listen addresses. Further addresses are formed by combining the listen ports
+    /// with each IP address that other peers have seen this peer connect from. Those addresses often work, because a router that forwards a port usually keeps
+    /// the port number.
     /// </summary>
     public static IReadOnlyList<Multiaddr> GetCandidateAddresses(IReadOnlyList<Multiaddr> listening, IEnumerable<IPAddress> observed, bool privateNetwork)
     {

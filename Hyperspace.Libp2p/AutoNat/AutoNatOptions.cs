@@ -3,10 +3,12 @@ namespace Hyperspace.Libp2p.AutoNat;
 /// <summary>Options for the AutoNAT client and server.</summary>
 public sealed record AutoNatOptions
 {
-    /// <summary>The number of responses that must agree to determine the reachability. The specification requires more than three.</summary>
+    /// <summary>
+    /// The number of dial-back responses that must agree before this peer is considered reachable or unreachable. The specification requires more than three.
+    /// </summary>
     public int RequiredVotes { get; init; } = 4;
 
-    /// <summary>How long a dial-back response is taken into account when the reachability is determined.</summary>
+    /// <summary>How long a dial-back response counts toward the decision on whether this peer is reachable.</summary>
     public TimeSpan MaxVoteAge { get; init; } = TimeSpan.FromHours(2);
 
     /// <summary>The interval between requests while the reachability is unknown.</summary>
@@ -31,8 +33,8 @@ public sealed record AutoNatOptions
     public int RequestsPerMinute { get; init; } = AutoNatLimits.RequestsPerMinute;
 
     /// <summary>
-    /// Whether private and loopback addresses are dialed back. If true, each responding peer also has its own vote on the reachability, instead of one vote per
-    /// network. Intended for isolated networks and tests.
+    /// Whether private and loopback addresses are dialed back. If true, every AutoNAT server also gets its own vote on whether this peer is reachable. If
+    /// false, servers in the same network share one vote. Intended for isolated networks and tests.
     /// </summary>
     public bool PrivateNetwork { get; init; }
 }

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.AutoNat;
 
 /// <summary>
-/// The AutoNAT server (libp2p/specs autonat). Dials a peer back only at the IP address that it connected from. Requests are rate-limited so that the server
-/// cannot be used for port scanning.
+/// The AutoNAT server (libp2p/specs autonat). It dials a peer back only at the IP address that the peer's request came from. Requests are rate-limited so that
+/// the server cannot be used for port scanning.
 /// </summary>
 public sealed class AutoNatServer
 {

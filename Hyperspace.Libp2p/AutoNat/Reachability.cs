@@ -33,9 +33,9 @@ public enum DialBackStatus
 }
 
 /// <summary>
-/// The reachability of this peer, decided by treating dial-back responses as votes. More than three votes must agree (libp2p/specs autonat). Only the latest
-/// response from each network counts, so one host with many peer ids cannot decide the result. The result changes only when the opposing votes reach the
-/// required count and are in the majority. Old votes expire. This type is immutable.
+/// Tracks whether this peer is publicly reachable, treating each AutoNAT dial-back response as a vote. More than three votes must agree (libp2p/specs autonat).
+/// Only the latest response from each network counts, so one host with many peer ids cannot decide the result. The result changes only when the opposing votes
+/// reach the required count and are in the majority. Old votes expire. This type is immutable.
 /// </summary>
 public sealed record ReachabilityState
 {
@@ -61,7 +61,7 @@ public sealed record ReachabilityState
     /// <summary>The reachability derived from the votes.</summary>
     public Reachability Verdict { get; private init; }
 
-    /// <summary>The number of votes for the verdict minus the number of votes against it.</summary>
+    /// <summary>The number of dial-back responses that agree with the current reachability, minus the number that contradict it.</summary>
     public int Confidence { get; private init; }
 
     private IReadOnlyList<(string Voter, bool Reached, DateTimeOffset At)> Votes { get; init; } = [];

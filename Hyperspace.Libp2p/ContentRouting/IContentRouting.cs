@@ -15,7 +15,7 @@ public interface IRecordValidator
     int Select(ReadOnlySpan<byte> key, IReadOnlyList<ReadOnlyMemory<byte>> values);
 }
 
-/// <summary>The distributed hash table (DHT), which finds the providers of a key, finds peer addresses, and stores small signed records.</summary>
+/// <summary>The distributed hash table (DHT). It finds the providers of a key and the addresses of a peer, and it stores small signed records.</summary>
 public interface IContentRouting
 {
     /// <summary>

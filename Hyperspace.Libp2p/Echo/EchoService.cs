@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Libp2p.Echo;
 
 /// <summary>
-/// A diagnostic echo protocol. The server sends back every byte until the remote peer closes its write side, then closes its own. The protocol has no
-/// specification; js-libp2p's examples include a similar one.
+/// A diagnostic echo protocol. The server sends back every byte that it receives. When the client stops writing and closes its side of the stream, the server
+/// does the same. The protocol has no specification; js-libp2p's examples include a similar one.
 /// </summary>
 public sealed class EchoService
 {

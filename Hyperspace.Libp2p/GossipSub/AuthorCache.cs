@@ -4,8 +4,8 @@ using Hyperspace.Libp2p.Keys;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The peer id and public key of a message author whose signature has been verified. Authors are cached so that the id and key are not rebuilt for each
-/// message.
+/// The peer id and public key of a message's author, after the author's signature has been verified. Authors are cached so that the id and key are not rebuilt
+/// for each message.
 /// </summary>
 internal sealed record Author(PeerId Peer, PublicKey Key)
 {

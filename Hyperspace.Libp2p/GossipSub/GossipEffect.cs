@@ -19,13 +19,15 @@ internal enum GossipEffectKind : byte
     Validate,
 
     /// <summary>
-    /// Connect to <see cref="GossipEffect.Peer"/>. The peer is either a configured direct peer or one suggested in a PRUNE message (peer exchange).
-    /// <see cref="GossipEffect.SignedRecord"/> has not been verified yet.
+    /// Connect to <see cref="GossipEffect.Peer"/>. The peer is either a configured direct peer or one suggested in a PRUNE message (peer exchange). The record
+    /// in <see cref="GossipEffect.SignedRecord"/> has not been verified yet.
     /// </summary>
     Connect,
 }
 
-/// <summary>An action requested by the router. Effects are structs in a reused list, so forwarding a message does not allocate.</summary>
+/// <summary>
+/// An action that the GossipSub router asks its caller to perform. Effects are structs stored in a reused list, so forwarding a message does not allocate.
+/// </summary>
 internal readonly record struct GossipEffect(GossipEffectKind Kind, PeerId Peer, SignedMessage? Message, GossipRpc? Control, byte[]? SignedRecord = null);
 
 /// <summary>The pubsub protocol version that a peer uses.</summary>

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Tracks the messages that peers advertised and this peer requested with IWANT, but that have not arrived yet. Each counts as a promise by the advertising
-/// peer. As in go-libp2p and js-libp2p, only one random message id is tracked per IWANT request.
+/// Tracks the messages that were requested with IWANT but have not arrived yet. The remote peer that advertised such a message is considered to have promised
+/// to deliver it. As in go-libp2p and js-libp2p, only one random message id is tracked per IWANT request.
 /// </summary>
 internal sealed class GossipPromises
 {
@@ -25,8 +25,8 @@ internal sealed class GossipPromises
     }
 
     /// <summary>
-    /// Stops waiting for a requested message because it has arrived. This fulfills the promises of all peers that advertised the message, regardless of which
-    /// peer sent it.
+    /// Stops waiting for a requested message because it has arrived. None of the peers that advertised the message is still expected to deliver it, regardless
+    /// of which peer sent it.
     /// </summary>
     public void Fulfill(MessageKey key)
     {

@@ -6,7 +6,7 @@ internal readonly record struct TopicSubscription(string Topic, bool Subscribe);
 /// <summary>An IHAVE control message: the ids of a topic's recent messages.</summary>
 internal readonly record struct IHave(string Topic, IReadOnlyList<ReadOnlyMemory<byte>> Ids);
 
-/// <summary>A peer offered through peer exchange (PX) in a PRUNE, with its signed peer record (an envelope) if available.</summary>
+/// <summary>A peer that is suggested in a PRUNE message (peer exchange, PX). Includes the suggested peer's signed peer record, if available.</summary>
 internal readonly record struct PxPeer(PeerId Peer, byte[]? SignedRecord);
 
 /// <summary>A PRUNE control message. It contains a backoff in seconds (null before v1.1) and suggests other peers to connect to (peer exchange).</summary>

@@ -15,7 +15,9 @@ internal static partial class GossipRpcCodec
         return written + Varint.Write(destination[written..], (ulong)length);
     }
 
-    /// <summary>Encodes the subscriptions and control messages as length-prefixed RPCs of at most about <paramref name="maxSize"/> bytes each.</summary>
+    /// <summary>
+    /// Encodes the subscriptions and control messages as length-prefixed RPCs. Each RPC is limited to roughly <paramref name="maxSize"/> bytes.
+    /// </summary>
     public static List<byte[]> EncodeControl(GossipRpc rpc, int maxSize)
     {
         var frames = new List<byte[]>(1);

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Encodes and decodes GossipSub RPCs. The codec is handwritten so that it can limit the number of items while it parses. A generated parser would turn 4 MiB
-/// of two-byte items into millions of objects before any limit could be checked. Each message is copied once and forwarded unchanged.
+/// Encodes and decodes GossipSub RPCs. The codec is handwritten so that it can limit the number of items while it parses. With a generated parser, a 4 MiB RPC
+/// made of two-byte items would create millions of objects before any limit could be checked. Each message is copied once and forwarded unchanged.
 /// </summary>
 internal static partial class GossipRpcCodec
 {

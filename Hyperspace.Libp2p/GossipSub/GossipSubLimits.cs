@@ -26,17 +26,19 @@ public static class GossipSubLimits
     /// <summary>The timeout for an asynchronous validator.</summary>
     public static readonly TimeSpan ValidationTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The timeout for connecting to a direct peer or a peer exchange (PX) peer.</summary>
+    /// <summary>The timeout for connecting to a configured direct peer or to a peer suggested in a PRUNE message (peer exchange).</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The maximum number of concurrent dials to direct and peer exchange (PX) peers. Further dials are skipped.</summary>
+    /// <summary>
+    /// The maximum number of concurrent dials to configured direct peers and to peers suggested in PRUNE messages (peer exchange). Further dials are skipped.
+    /// </summary>
     public const int MaxConcurrentConnects = 16;
 
     /// <summary>The maximum number of message bytes cached for IWANT requests. The oldest messages are evicted first.</summary>
     public const long MaxHistoryBytes = 64 << 20;
 
     /// <summary>
-    /// The longest backoff that this peer accepts in a PRUNE. The limit prevents a remote peer from keeping this peer out of a mesh permanently.
+    /// The longest backoff that is accepted in a received PRUNE message. Without this limit, the sender could keep the local peer out of a mesh permanently.
     /// </summary>
     public static readonly TimeSpan MaxBackoff = TimeSpan.FromHours(1);
 
@@ -48,13 +50,13 @@ public static class GossipSubLimits
     /// <summary>The maximum number of IHAVE RPCs processed per peer per heartbeat. Matches go-libp2p-pubsub.</summary>
     public const int MaxIHaveMessages = 10;
 
-    /// <summary>The maximum total number of peer exchange (PX) peers dialed per heartbeat.</summary>
+    /// <summary>The maximum number of dials per heartbeat to peers that were suggested in PRUNE messages (peer exchange).</summary>
     public const int MaxPxConnects = 16;
 
     /// <summary>The maximum number of IDONTWANT ids accepted per peer per heartbeat. Further ids are ignored.</summary>
     public const int MaxIDontWantIds = 512;
 
-    /// <summary>The maximum payload size of a message, in bytes. Each mesh peer forwards the payload to several other peers.</summary>
+    /// <summary>The maximum payload size of a message, in bytes. The size is limited because a message is forwarded several times at every hop.</summary>
     public const int MaxMessageSize = 1 << 20;
 
     /// <summary>The maximum length of a topic name, in UTF-8 bytes.</summary>
@@ -63,7 +65,9 @@ public static class GossipSubLimits
     /// <summary>The maximum number of subscriptions recorded per peer. Further subscriptions are ignored.</summary>
     public const int MaxTopicsPerPeer = 2048;
 
-    /// <summary>The maximum number of inbound streams per peer. A peer needs one stream, plus a second while it replaces the first.</summary>
+    /// <summary>
+    /// The maximum number of inbound streams per peer. A peer normally needs one stream, and briefly two while that stream is being replaced.
+    /// </summary>
     public const int MaxInboundStreams = 4;
 
     /// <summary>The maximum number of items of each kind read from one RPC.</summary>
@@ -72,9 +76,12 @@ public static class GossipSubLimits
     /// <summary>The maximum length of a message id, in bytes.</summary>
     public const int MaxIdLength = 128;
 
-    /// <summary>The maximum number of peer exchange (PX) peers read from one RPC. The number is limited because a key must be parsed for each peer.</summary>
+    /// <summary>
+    /// The maximum number of suggested peers (peer exchange) that are read from the PRUNE messages in one RPC. The number is limited because a key must be
+    /// parsed for each suggested peer.
+    /// </summary>
     public const int MaxPxPeers = 64;
 
-    /// <summary>The maximum number of control RPC bytes queued for one slow peer, in addition to <see cref="MaxQueuedBytes"/> of messages.</summary>
+    /// <summary>The maximum number of bytes of control RPCs queued for one slow peer. Messages have a separate limit, <see cref="MaxQueuedBytes"/>.</summary>
     public const int MaxQueuedControlBytes = 4 << 20;
 }

@@ -29,26 +29,27 @@ public sealed record GossipSubParameters
     /// <summary>The target mesh degree (D).</summary>
     public int D { get; init; } = 6;
 
-    /// <summary>The lower bound of the mesh degree. A smaller mesh is grafted up to <see cref="D"/>.</summary>
+    /// <summary>The minimum number of peers in a mesh. If a mesh has fewer, peers are grafted until it has <see cref="D"/> peers.</summary>
     public int Dlo { get; init; } = 4;
 
-    /// <summary>The upper bound of the mesh degree. A larger mesh is pruned down to <see cref="D"/>.</summary>
+    /// <summary>The maximum number of peers in a mesh. If a mesh has more, peers are pruned until it has <see cref="D"/> peers.</summary>
     public int Dhi { get; init; } = 12;
 
     /// <summary>The minimum number of peers outside the mesh that receive IHAVE in each heartbeat.</summary>
     public int Dlazy { get; init; } = 6;
 
-    /// <summary>The number of highest-scoring peers retained when an oversubscribed mesh is pruned.</summary>
+    /// <summary>The number of highest-scoring peers that are kept when a mesh with too many peers is pruned.</summary>
     public int Dscore { get; init; } = 4;
 
     /// <summary>
-    /// The minimum number of peers in a mesh that this peer dialed itself. This prevents an attacker from filling the mesh through inbound connections (an
-    /// eclipse attack).
+    /// The minimum number of mesh peers that must have an outbound connection, meaning one that was dialed locally. This prevents an attacker from filling the
+    /// mesh through inbound connections (an eclipse attack).
     /// </summary>
     public int Dout { get; init; } = 2;
 
     /// <summary>
-    /// The fraction of the peers outside the mesh that receive IHAVE. If this fraction is fewer than <see cref="Dlazy"/> peers, that minimum applies instead.
+    /// The fraction of the peers outside the mesh that receive IHAVE. At least <see cref="Dlazy"/> peers are selected, even if the fraction gives a smaller
+    /// number.
     /// </summary>
     public double GossipFactor { get; init; } = 0.25;
 
@@ -85,7 +86,7 @@ public sealed record GossipSubParameters
     /// <inheritdoc cref="GossipSubLimits.MaxBackoff"/>
     public TimeSpan MaxBackoff { get; init; } = GossipSubLimits.MaxBackoff;
 
-    /// <summary>The period after a PRUNE during which the pruned peer is penalized twice as much for sending a GRAFT.</summary>
+    /// <summary>How long after a PRUNE the pruned peer receives a double penalty for sending a GRAFT.</summary>
     public TimeSpan GraftFloodThreshold { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The number of heartbeats between opportunistic grafts.</summary>
@@ -101,7 +102,8 @@ public sealed record GossipSubParameters
     public int MaxIHaveMessages { get; init; } = GossipSubLimits.MaxIHaveMessages;
 
     /// <summary>
-    /// The time that a peer has to deliver a message requested with IWANT. A peer that misses this deadline is penalized for a broken promise.
+    /// The time that a peer has to deliver a message requested with IWANT. A peer that misses this deadline is penalized, because it advertised a message and
+    /// did not deliver it.
     /// </summary>
     public TimeSpan IWantFollowUp { get; init; } = TimeSpan.FromSeconds(3);
 
@@ -111,7 +113,7 @@ public sealed record GossipSubParameters
     /// <summary>Whether locally published messages are sent to all of the topic's peers instead of only the mesh.</summary>
     public bool FloodPublish { get; init; } = true;
 
-    /// <summary>Whether a PRUNE includes other peers of the topic and their signed peer records (peer exchange).</summary>
+    /// <summary>Whether a PRUNE message suggests other subscribers of the topic to connect to, with their signed peer records (peer exchange).</summary>
     public bool DoPx { get; init; }
 
     /// <summary>
@@ -120,7 +122,7 @@ public sealed record GossipSubParameters
     /// </summary>
     public bool PxOnUnsubscribe { get; init; } = true;
 
-    /// <summary>The maximum number of peer exchange (PX) peers sent in, or accepted from, one PRUNE.</summary>
+    /// <summary>The maximum number of peers suggested in one PRUNE message (peer exchange). The limit applies to both sent and received messages.</summary>
     public int PxPeers { get; init; } = 16;
 
     /// <inheritdoc cref="GossipSubLimits.MaxPxConnects"/>
@@ -136,12 +138,14 @@ public sealed record GossipSubParameters
     public int IDontWantHeartbeats { get; init; } = 3;
 
     /// <summary>
-    /// The peers that this peer has an explicit peering agreement with. It exchanges all messages of shared topics with them, without using the mesh and
-    /// regardless of their score. Each side should list the other.
+    /// The direct peers, which have an explicit peering agreement with the local peer. All messages of shared topics are exchanged with direct peers, outside
+    /// the mesh and regardless of their score. Both parties to an agreement should list each other.
     /// </summary>
     public IReadOnlySet<PeerId> DirectPeers { get; init; } = new HashSet<PeerId>();
 
-    /// <summary>The number of heartbeats between attempts to connect to disconnected direct peers. The first attempt is at the first heartbeat.</summary>
+    /// <summary>
+    /// The number of heartbeats between attempts to connect to any direct peer that is not currently connected. The first attempt is at the first heartbeat.
+    /// </summary>
     public int DirectConnectTicks { get; init; } = 300;
 
     /// <inheritdoc cref="GossipSubLimits.MaxMessageSize"/>
@@ -154,8 +158,8 @@ public sealed record GossipSubParameters
     public int MaxTopicsPerPeer { get; init; } = GossipSubLimits.MaxTopicsPerPeer;
 
     /// <summary>
-    /// A filter that decides which topics are allowed, or null to allow all topics. Remote peers' subscriptions to other topics are not recorded, and this peer
-    /// cannot subscribe to those topics.
+    /// A filter that decides which topics are allowed, or null to allow all topics. If a topic is not allowed, it cannot be subscribed to locally, and remote
+    /// subscriptions to it are not recorded.
     /// </summary>
     public Func<string, bool>? SubscriptionFilter { get; init; }
 

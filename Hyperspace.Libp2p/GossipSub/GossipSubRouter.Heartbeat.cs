@@ -164,8 +164,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Randomly selects the peers that receive IHAVE in this heartbeat, preferring those that have not had a turn recently. A message is announced for only a
-    /// few heartbeats, so a peer that is skipped in all of them would never learn of it.
+    /// Randomly selects the peers that receive IHAVE in this heartbeat, preferring peers that were not selected recently. This preference matters because a
+    /// message is announced for only a few heartbeats. A peer that is skipped every time would never learn of the message.
     /// </summary>
     private void SelectGossipPeers(TopicState topic, int count)
     {

@@ -44,8 +44,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Prunes the mesh to <c>D</c> peers. The <c>Dscore</c> highest-scoring peers are kept, and the rest are chosen at random. The selection is then adjusted
-    /// to include <c>Dout</c> outbound peers, if that many are available.
+    /// Prunes the mesh to <c>D</c> peers. The <c>Dscore</c> highest-scoring peers are kept, and the remaining places are filled at random. The selection is
+    /// then adjusted to include <c>Dout</c> outbound peers, if that many are available.
     /// </summary>
     private void ShrinkMesh(TopicState topic, long now)
     {
@@ -156,7 +156,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Selects the peers to suggest to a pruned peer (peer exchange). They are chosen at random from the topic's peers whose score is not negative.
+    /// Selects the alternative peers to suggest in a PRUNE message (peer exchange). They are chosen at random from the topic's subscribers whose score is not
+    /// negative.
     /// </summary>
     private List<PxPeer>? SelectPxPeers(TopicState topic, PeerState to)
     {

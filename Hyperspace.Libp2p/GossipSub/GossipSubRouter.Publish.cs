@@ -2,7 +2,10 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal sealed partial class GossipSubRouter
 {
-    /// <summary>Publishes a signed local message and caches it so that peers can request it with IWANT. Adds one send effect per recipient.</summary>
+    /// <summary>
+    /// Publishes a signed local message and caches it so that peers can request it with IWANT. For each recipient, adds an effect that tells the caller to send
+    /// the message.
+    /// </summary>
     public void Publish(SignedMessage message, long now, List<GossipEffect> effects)
     {
         _seen.Add(message.Key);
@@ -32,8 +35,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Returns the recipients of a message that this peer publishes. If this peer subscribes to the topic, these are the mesh peers, plus other subscribers if
-    /// the mesh has fewer than D peers. Otherwise, they are the fanout peers.
+    /// Returns the recipients of a locally published message. For a subscribed topic, the recipients are the mesh peers. If the mesh has fewer than D peers,
+    /// other subscribers are added. For any other topic, the recipients are the fanout peers.
     /// </summary>
     private List<PeerState> GetPublishTargets(TopicState topic, long now)
     {

@@ -2,7 +2,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal sealed partial class GossipSubRouter
 {
-    /// <summary>Handles an inbound RPC. Ignores RPCs from unknown peers and from peers below the graylist threshold.</summary>
+    /// <summary>Handles an inbound RPC. Ignores RPCs from unknown peers and from peers whose score is below the graylist threshold.</summary>
     public void Receive(PeerId from, GossipRpc rpc, long now, List<GossipEffect> effects)
     {
         if (!_peers.TryGetValue(from, out var peer) || peer.Score < _parameters.Score.GraylistThreshold)

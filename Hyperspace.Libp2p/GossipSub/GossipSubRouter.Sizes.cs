@@ -5,7 +5,7 @@ internal readonly record struct GossipRouterSizes(int Peers, int Topics, int See
 
 internal sealed partial class GossipSubRouter
 {
-    /// <summary>The sizes of this router's collections, which must stay bounded however long it runs.</summary>
+    /// <summary>The sizes of this router's collections. They must stay bounded no matter how long the router runs.</summary>
     internal GossipRouterSizes Sizes =>
         new(_peers.Count, _topics.Count, _seen.Count, _cache.Count, _promises.Count, _topics.Values.Sum(static t => t.Backoffs?.Count ?? 0), _score.Count);
 }

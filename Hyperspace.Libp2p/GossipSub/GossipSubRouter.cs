@@ -31,8 +31,8 @@ internal sealed partial class GossipSubRouter
 
     /// <summary>
     /// Creates a router for the peer <paramref name="local"/>. If <paramref name="needsValidation"/> returns true for a topic, the router emits a
-    /// <see cref="GossipEffectKind.Validate"/> effect for each message of that topic. <paramref name="getSignedRecord"/> returns the signed peer record to
-    /// include when a peer is suggested to others (peer exchange).
+    /// <see cref="GossipEffectKind.Validate"/> effect for each message of that topic. The <paramref name="getSignedRecord"/> function looks up a peer's signed
+    /// record, which is attached when that peer is suggested in a PRUNE message (peer exchange).
     /// </summary>
     public GossipSubRouter(
         PeerId local,
@@ -63,7 +63,7 @@ internal sealed partial class GossipSubRouter
 
     public long Rejected { get; private set; }
 
-    /// <summary>The number of message copies not sent because the recipient sent IDONTWANT.</summary>
+    /// <summary>The number of times that a message was not sent to a peer because that peer had declined it with IDONTWANT.</summary>
     public long Suppressed { get; private set; }
 
     /// <summary>The topics that this peer subscribes to.</summary>
@@ -185,7 +185,7 @@ internal sealed partial class GossipSubRouter
         _score.Disconnect(state.ScoreRecord, now);
     }
 
-    /// <summary>Joins a topic: announces the subscription and builds a mesh from the fanout and the known subscribers.</summary>
+    /// <summary>Joins a topic. Announces the subscription, and builds a mesh from the topic's fanout peers and other known subscribers.</summary>
     public void Subscribe(string topic, long now, List<GossipEffect> effects)
     {
         var state = GetOrAddTopic(topic);
@@ -214,7 +214,7 @@ internal sealed partial class GossipSubRouter
         Flush(effects);
     }
 
-    /// <summary>Leaves a topic: prunes the mesh with the unsubscribe backoff and announces the change.</summary>
+    /// <summary>Leaves a topic. Sends each mesh peer a PRUNE with the backoff that is configured for unsubscribing, and announces the change.</summary>
     public void Unsubscribe(string topic, long now, List<GossipEffect> effects)
     {
         if (!_topics.TryGetValue(topic, out var state) || !state.Joined)

@@ -77,8 +77,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Validates messages and delivers the accepted ones to the subscribers' handlers. If a handler is slow, this method waits for a limited time, which
-    /// applies backpressure to the remote peer.
+    /// Validates messages and delivers the accepted ones to the subscribers' handlers. If a handler is slow, this method waits for it for a limited time. The
+    /// wait applies backpressure to the remote peer.
     /// </summary>
     private async ValueTask ValidateAndDeliverAsync(List<GossipEffect> inbox, CancellationToken cancellationToken)
     {

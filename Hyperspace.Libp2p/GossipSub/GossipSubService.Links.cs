@@ -68,8 +68,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Connects to a configured direct peer or to a peer suggested in a PRUNE (peer exchange). The addresses in the signed peer record are used only if the
-    /// peer being dialed signed the record.
+    /// Connects to a configured direct peer or to a peer suggested in a PRUNE (peer exchange). The addresses in the accompanying peer record are used only if
+    /// the record was signed by the peer that is being dialed.
     /// </summary>
     private async Task ConnectAsync(PeerId peer, byte[]? signedRecord)
     {
@@ -122,8 +122,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Returns a task to wait on if the send queues of all recipients of the pending messages are congested. The task completes when one of the queues has room
-    /// again. Returns null if there is no need to wait.
+    /// Checks whether a publisher must slow down. It must wait only if every recipient of the pending messages has a congested send queue. Returns a task that
+    /// completes when one of the queues has room again, or null if there is no need to wait.
     /// </summary>
     private Task? GetBackpressureTask()
     {

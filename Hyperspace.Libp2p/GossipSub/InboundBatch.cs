@@ -18,7 +18,7 @@ internal sealed class InboundBatch(GossipSubOptions options)
     /// <summary>The total size of the RPCs, in bytes.</summary>
     public int Bytes { get; private set; }
 
-    /// <summary>The error that occurred while reading the data after this batch's RPCs, or null if there was none.</summary>
+    /// <summary>The read error that cut this batch short, or null if there was none. The batch contains the RPCs that were read before the error.</summary>
     public InvalidDataException? Failure { get; private set; }
 
     /// <summary>Waits for an RPC, then adds any further RPCs that are already buffered. Returns false at the end of the stream.</summary>

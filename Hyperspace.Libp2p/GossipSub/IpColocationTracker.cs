@@ -41,8 +41,8 @@ internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork
     }
 
     /// <summary>
-    /// Returns a peer's IP colocation factor (score component P6). For each of the peer's addresses, the number of peers in excess of the threshold is squared.
-    /// The result is the sum of these squares.
+    /// Returns a peer's IP colocation factor (score component P6), which grows when too many peers share an IP address. Each of the peer's addresses
+    /// contributes the square of its surplus. The surplus is the number of peers at that address above the threshold.
     /// </summary>
     public double GetColocationFactor(PeerScoreRecord peer)
     {

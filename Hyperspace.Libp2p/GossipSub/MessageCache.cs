@@ -51,8 +51,8 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
     }
 
     /// <summary>
-    /// Adds the ids of a topic's recent messages to the list. Covers the last <paramref name="heartbeats"/> heartbeats, or by default the heartbeats for which
-    /// messages are still announced with IHAVE.
+    /// Adds the ids of a topic's recent messages to the list. The <paramref name="heartbeats"/> argument specifies how many heartbeats to look back. By
+    /// default, only messages that are still being announced with IHAVE are included.
     /// </summary>
     public void CollectIds(string topic, List<ReadOnlyMemory<byte>> ids, int? heartbeats = null)
     {

@@ -3,8 +3,8 @@ using System.Threading.Channels;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The send queue for one peer. Control frames are sent before messages, and each of the two kinds has its own byte limit. Under load, messages are dropped
-/// first, followed by IHAVE and IWANT frames. GRAFT, PRUNE and subscription frames are dropped last. Drops are counted.
+/// The send queue for one peer. Control frames are sent before messages. Control frames and messages have separate byte limits. Under load, messages are
+/// dropped first, followed by IHAVE and IWANT frames. GRAFT, PRUNE and subscription frames are dropped last. Drops are counted.
 /// </summary>
 internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
 {

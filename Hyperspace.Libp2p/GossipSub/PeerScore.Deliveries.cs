@@ -1,8 +1,9 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Tracks which peers delivered each message. Tracking lasts while the message is validated and, if it is accepted, until the mesh delivery window (score
-/// component P3) ends. The validation result affects the score of every peer that delivered the message, even if its copy arrived before validation finished.
+/// Tracks which peers delivered each message. A message is tracked during its validation. An accepted message is tracked a little longer, for as long as
+/// duplicates still count as mesh deliveries (score component P3). The validation result affects the score of every peer that delivered the message, including
+/// peers whose copy arrived during validation.
 /// </summary>
 internal sealed partial class PeerScore
 {
@@ -108,7 +109,7 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>Stops tracking the messages for which a duplicate no longer counts as a mesh delivery (P3).</summary>
+    /// <summary>Stops tracking messages that were accepted so long ago that a duplicate no longer counts as a mesh delivery (score component P3).</summary>
     private void ExpireDeliveries(long now)
     {
         // Window lengths vary by topic. A short window queued behind a longer one is removed when the longer one ends.
@@ -121,7 +122,7 @@ internal sealed partial class PeerScore
 
     private sealed class Delivery(PeerScoreRecord first)
     {
-        /// <summary>The peers that delivered the message, either during its validation or within the mesh delivery window that follows.</summary>
+        /// <summary>The peers that delivered the message, either during its validation or soon enough afterward to count as a mesh delivery.</summary>
         public HashSet<PeerScoreRecord> Peers { get; } = [first];
 
         /// <summary>The time until which a duplicate still counts as a mesh delivery (P3), or null if the message has not been accepted yet.</summary>

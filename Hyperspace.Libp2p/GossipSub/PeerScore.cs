@@ -37,12 +37,12 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         return record;
     }
 
-    /// <summary>Sets the remote IP addresses of the peer's connections (P6).</summary>
+    /// <summary>Sets the remote IP addresses of the peer's connections. They are used to penalize peers that share an address (score component P6).</summary>
     public void SetAddresses(PeerScoreRecord record, IEnumerable<IPAddress> addresses) => _colocation.Set(record, addresses);
 
     /// <summary>
-    /// Handles a peer's disconnection. The counters that raise the peer's score are reset. If the peer has penalties, its record is retained, and its address
-    /// still counts toward IP colocation (P6).
+    /// Handles a peer's disconnection. The counters that raise the peer's score are reset. If the peer has penalties, its score record is retained. Its IP
+    /// address then still counts toward the penalty for shared addresses (P6).
     /// </summary>
     public void Disconnect(PeerScoreRecord record, long now)
     {

@@ -11,13 +11,13 @@ public sealed record PeerScoreParameters
     /// <summary>The score below which a peer receives no gossip and its IHAVE and IWANT are ignored.</summary>
     public double GossipThreshold { get; init; } = -10;
 
-    /// <summary>The score below which a peer is excluded from flood publishing and fanout.</summary>
+    /// <summary>The minimum score that a peer needs to be sent locally published messages through flood publishing or fanout.</summary>
     public double PublishThreshold { get; init; } = -50;
 
     /// <summary>The score below which all RPCs from a peer are ignored.</summary>
     public double GraylistThreshold { get; init; } = -80;
 
-    /// <summary>The minimum score that a peer needs for this peer to use the peers suggested in its PRUNE messages (peer exchange).</summary>
+    /// <summary>The minimum score that the sender of a PRUNE message needs for its peer suggestions (peer exchange) to be used.</summary>
     public double AcceptPxThreshold { get; init; } = 10;
 
     /// <summary>
@@ -29,8 +29,8 @@ public sealed record PeerScoreParameters
     public IReadOnlyDictionary<string, TopicScoreParameters> Topics { get; init; } = new Dictionary<string, TopicScoreParameters>();
 
     /// <summary>
-    /// The score parameters for topics that are not configured individually. By default, only the penalty for invalid messages (P4) is enabled, so that such
-    /// messages are penalized in every topic.
+    /// The score parameters for topics that are not configured individually. By default, these parameters enable only the penalty for invalid messages (P4),
+    /// which therefore applies in every topic.
     /// </summary>
     public TopicScoreParameters DefaultTopic { get; init; } = TopicScoreParameters.InvalidMessagesOnly;
 
@@ -47,7 +47,7 @@ public sealed record PeerScoreParameters
     public Func<PeerId, double>? AppSpecificScore { get; init; }
 
     /// <summary>
-    /// P6: the weight of the penalty for sharing an IP address. The penalty is the square of the number of peers in excess of the threshold. The weight must
+    /// P6: the weight of the penalty for sharing an IP address. The penalty grows quadratically with the number of peers above the threshold. The weight must
     /// not be positive.
     /// </summary>
     public double ColocationWeight { get; init; } = -5;
@@ -55,16 +55,18 @@ public sealed record PeerScoreParameters
     /// <summary>P6: the number of peers that can share an IP address without a penalty.</summary>
     public int ColocationThreshold { get; init; } = 10;
 
-    /// <summary>P6: the networks exempt from the colocation penalty. Defaults to the loopback ranges, which remote peers cannot connect from.</summary>
+    /// <summary>
+    /// P6: the networks whose peers are not penalized for sharing an IP address. Defaults to the loopback ranges, which remote peers cannot connect from.
+    /// </summary>
     public IReadOnlyList<IPNetwork> ColocationWhitelist { get; init; } = [IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("::1/128")];
 
     /// <summary>
-    /// P7: the weight of the behavioral penalty. The amount by which the penalty count exceeds the threshold is squared and multiplied by this weight. The
-    /// weight must not be positive.
+    /// P7: the weight of the penalty for misbehavior. The penalty grows quadratically with the number of violations above the threshold. The weight must not be
+    /// positive.
     /// </summary>
     public double BehaviourWeight { get; init; } = -10;
 
-    /// <summary>P7: the behavioral penalty count that is tolerated before the score is affected.</summary>
+    /// <summary>P7: the number of violations that a peer may accumulate before the penalty for misbehavior lowers its score.</summary>
     public double BehaviourThreshold { get; init; }
 
     /// <summary>P7: the decay factor per decay interval.</summary>
@@ -92,7 +94,7 @@ public sealed record PeerScoreParameters
 /// </summary>
 public sealed record TopicScoreParameters
 {
-    /// <summary>Parameters that enable only P4 (invalid messages), at full weight.</summary>
+    /// <summary>Parameters that disable all of a topic's score components except the penalty for invalid messages (P4), which has its full weight.</summary>
     public static TopicScoreParameters InvalidMessagesOnly { get; } =
         new()
         {
@@ -115,7 +117,7 @@ public sealed record TopicScoreParameters
     /// <summary>P1: the maximum number of time units that count.</summary>
     public double TimeInMeshCap { get; init; } = 3600;
 
-    /// <summary>P2: the weight of first message deliveries. Must not be negative.</summary>
+    /// <summary>P2: the weight of the reward for being the first peer to deliver a message. Must not be negative.</summary>
     public double FirstDeliveriesWeight { get; init; } = 1;
 
     /// <summary>P2: the decay factor per decay interval.</summary>
@@ -153,12 +155,16 @@ public sealed record TopicScoreParameters
     /// <summary>P3b: the decay factor per decay interval.</summary>
     public double MeshFailureDecay { get; init; } = 0.5;
 
-    /// <summary>P4: the weight of the squared number of invalid messages. Must not be positive.</summary>
+    /// <summary>
+    /// P4: the weight of the penalty for invalid messages. The penalty is the square of the number of such messages. The weight must not be positive.
+    /// </summary>
     public double InvalidMessagesWeight { get; init; } = -1;
 
     /// <summary>P4: the decay factor per decay interval.</summary>
     public double InvalidMessagesDecay { get; init; } = 0.3;
 
-    /// <summary>Whether mesh deliveries are tracked, which is the case if P3 or P3b is enabled.</summary>
+    /// <summary>
+    /// Whether deliveries by mesh peers are counted. They are counted only if a penalty for delivering too few messages (P3 or P3b) is enabled.
+    /// </summary>
     internal bool CountsMeshDeliveries => MeshDeliveriesWeight != 0 || MeshFailureWeight != 0;
 }

@@ -31,10 +31,10 @@ internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
     /// <summary>P5: the latest application-specific score.</summary>
     public double AppSpecific { get; set; }
 
-    /// <summary>The P1 to P4 counters by topic, or null if there are none.</summary>
+    /// <summary>The peer's counters for each topic (score components P1 to P4), or null if there are none.</summary>
     public Dictionary<string, TopicCounters>? Topics { get; set; }
 
-    /// <summary>P6: the peer's IP addresses, as counted for the IP colocation penalty.</summary>
+    /// <summary>P6: the peer's IP addresses. They are used to penalize peers that share an address.</summary>
     public HashSet<IPAddress>? Addresses { get; set; }
 
     /// <summary>The time at which the peer disconnected, or null while it is connected.</summary>
@@ -67,7 +67,10 @@ internal sealed class TopicCounters(TopicScoreParameters parameters)
     /// <summary>P3: the decaying count of messages that the peer delivered in time while it was in the mesh.</summary>
     public double MeshDeliveries { get; set; }
 
-    /// <summary>P3b: the penalty for leaving the mesh after delivering too few messages. It is the sum of the squared shortfalls.</summary>
+    /// <summary>
+    /// P3b: the penalty for leaving the mesh after delivering too few messages. Each time this happens, the square of the number of missing deliveries is
+    /// added.
+    /// </summary>
     public double MeshFailure { get; set; }
 
     /// <summary>P4: the invalid messages counter.</summary>

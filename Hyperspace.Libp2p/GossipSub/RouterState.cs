@@ -12,7 +12,9 @@ internal sealed class PeerState(PeerId peer, GossipSubVersion version, bool outb
 
     public PeerScoreRecord ScoreRecord { get; } = score;
 
-    /// <summary>Whether the peer is a direct peer. A direct peer receives all messages, never joins a mesh, and is never penalized for its score.</summary>
+    /// <summary>
+    /// Whether the peer is configured as a direct peer. A direct peer receives all messages and never joins a mesh. Its score is never treated as negative.
+    /// </summary>
     public bool Direct { get; } = direct;
 
     /// <summary>Whether the peer can join a mesh.</summary>
@@ -59,17 +61,17 @@ internal sealed class TopicState(string name)
     /// <summary>The subscribers that receive every message without being in the mesh: floodsub peers and direct peers.</summary>
     public List<PeerState>? FloodPeers { get; set; }
 
-    /// <summary>The peers that have had their turn to receive IHAVE gossip. The set is cleared once every eligible peer has had a turn.</summary>
+    /// <summary>The peers that were recently selected to receive IHAVE gossip. The set is cleared once every eligible peer has been selected.</summary>
     public HashSet<PeerState> Gossiped { get; } = [];
 
-    /// <summary>The peers that receive this peer's messages when it publishes to the topic without subscribing, or null if none have been selected.</summary>
+    /// <summary>The peers that receive locally published messages while the topic is not subscribed to locally, or null if none have been selected.</summary>
     public List<PeerState>? Fanout { get; set; }
 
-    /// <summary>The time at which this peer last published to the fanout.</summary>
+    /// <summary>The time at which a message was last published locally to this topic's fanout peers.</summary>
     public long LastPublish { get; set; }
 
     /// <summary>
-    /// The time at which each peer's backoff ends. Until then, neither side may send a GRAFT. An entry is kept even after the peer disconnects.
+    /// The time at which each peer's PRUNE backoff ends. Until then, no GRAFT may be sent to or by that peer. An entry is kept even after the peer disconnects.
     /// </summary>
     public Dictionary<PeerId, long>? Backoffs { get; set; }
 

@@ -36,7 +36,10 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
         }
     }
 
-    /// <summary>Reads another frame if one is already buffered. Frames returned earlier stay valid, and this frame stays valid as long as they do.</summary>
+    /// <summary>
+    /// Reads another frame if one is already buffered. This call does not invalidate the frames returned earlier. All these frames stay valid until the next
+    /// asynchronous read.
+    /// </summary>
     /// <exception cref="InvalidDataException">The length prefix is invalid or exceeds the limit.</exception>
     public bool TryRead(out ReadOnlyMemory<byte> frame) => TryParseFrame(out frame);
 

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The keys of recently seen messages. Keys are stored in three sets, called generations, each of which covers half of the TTL. The oldest generation is
-/// dropped as a whole, which avoids scanning the entries. A key is therefore retained for 1 to 1.5 times the TTL.
+/// The keys of recently seen messages. Keys are stored in three sets, called generations. Each generation collects keys for half of the TTL. The oldest
+/// generation is dropped as a whole, which avoids scanning the entries. A key is therefore retained for 1 to 1.5 times the TTL.
 /// </summary>
 internal sealed class SeenCache(long ttlMilliseconds)
 {
@@ -12,14 +12,14 @@ internal sealed class SeenCache(long ttlMilliseconds)
     private HashSet<MessageKey> _oldest = [];
     private long? _generationStart;
 
-    /// <summary>The number of cached keys. A key that is stored in two generations is counted twice.</summary>
+    /// <summary>The number of cached keys. The cache groups keys by age, and a key that appears in two groups is counted twice.</summary>
     public int Count => _current.Count + _previous.Count + _oldest.Count;
 
     public bool Contains(MessageKey key) => _current.Contains(key) || _previous.Contains(key) || _oldest.Contains(key);
 
     public void Add(MessageKey key) => _current.Add(key);
 
-    /// <summary>Drops expired generations. Call this about once per second.</summary>
+    /// <summary>Drops the oldest groups of cached keys once they have expired. Call this about once per second.</summary>
     public void Advance(long now)
     {
         _generationStart ??= now;

@@ -23,8 +23,8 @@ internal enum Authenticity : byte
 
 /// <summary>
 /// A signed pubsub message: <c>{from=1, data=2, seqno=3, topic=4, signature=5, key=6}</c>. It is stored in wire format so that it can be verified and forwarded
-/// without re-encoding. Only the cached id and verification result can change, and every thread computes the same values for them. Thousands of simulated
-/// routers can therefore share one instance.
+/// without re-encoding. The message is immutable, except that it caches its id and its verification result. Every thread computes the same values for both, so
+/// thousands of simulated routers can share one instance.
 /// </summary>
 internal sealed class SignedMessage
 {
@@ -79,7 +79,7 @@ internal sealed class SignedMessage
     public string Topic { get; }
 
     /// <summary>
-    /// The key under which the message is cached. Do not use it if <see cref="Authenticity"/> was already Invalid or Unsupported after parsing.
+    /// The key under which the message is cached. Do not use the key if parsing set the message's <see cref="Authenticity"/> status to Invalid or Unsupported.
     /// </summary>
     public MessageKey Key { get; }
 
@@ -113,7 +113,10 @@ internal sealed class SignedMessage
         }
     }
 
-    /// <summary>The author's peer id. Available once <see cref="Authenticity"/> is <see cref="Authenticity.Valid"/>.</summary>
+    /// <summary>
+    /// The author's peer id. Available only after the signature has been verified, when the <see cref="Authenticity"/> property is
+    /// <see cref="Authenticity.Valid"/>.
+    /// </summary>
     public PeerId Author =>
         (_author ?? throw new InvalidOperationException("The message's author cannot be read until the message's signature is verified.")).Peer;
 

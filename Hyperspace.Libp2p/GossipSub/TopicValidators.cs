@@ -44,8 +44,9 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
     public Task AcquireSlotAsync(CancellationToken cancellationToken) => _slots.WaitAsync(cancellationToken);
 
     /// <summary>
-    /// Runs the topic's validator, using a slot reserved with <see cref="AcquireSlotAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. Even after a
-    /// timeout, the slot stays reserved until the validator finishes. Validators that ignore cancellation therefore cannot pile up.
+    /// Runs the topic's validator. First call <see cref="AcquireSlotAsync"/> to reserve one of the limited slots for concurrent validations. Returns
+    /// <see cref="Validation.Ignore"/> on timeout. Even after a timeout, the slot stays reserved until the validator finishes. Validators that ignore
+    /// cancellation therefore cannot pile up.
     /// </summary>
     public async Task<Validation> ValidateAsync(PubSubMessage message, CancellationToken cancellationToken)
     {

@@ -1,6 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>Reads the fields of a protobuf message without allocating. Groups are rejected because proto3 does not use them.</summary>
+/// <summary>
+/// Reads the fields of a protobuf message without allocating. Fields of protobuf's obsolete group type are rejected, because proto3 does not use that type.
+/// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> source)
 {
     public const int VarintType = 0;

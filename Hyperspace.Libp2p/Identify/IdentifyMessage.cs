@@ -30,7 +30,7 @@ internal sealed record IdentifyMessage(
     private const int MaxTextLength = 256;
     private static readonly RecordEnvelope PeerRecordEnvelope = new("libp2p-peer-record", new byte[] { 0x03, 0x01 });
 
-    /// <summary>The sender's signed peer record as received (an envelope), or null if it is absent, invalid or too large.</summary>
+    /// <summary>The signed envelope that contains the sender's peer record, exactly as received. Null if the record is absent, invalid or too large.</summary>
     public byte[]? SealedRecord { get; init; }
 
     /// <summary>Encodes the message, including a peer record signed with <paramref name="keys"/>.</summary>

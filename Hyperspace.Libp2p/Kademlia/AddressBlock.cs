@@ -12,7 +12,7 @@ namespace Hyperspace.Libp2p.Kademlia;
 /// <param name="Family">The IP version: 4 or 6.</param>
 internal readonly record struct AddressBlock(uint Prefix, int Family)
 {
-    /// <summary>Returns the block of a connection's remote address, or null if the address is loopback, private or link-local.</summary>
+    /// <summary>Returns the IPv4 /16 or IPv6 /32 block that contains an IP address, or null if the address is loopback, private or link-local.</summary>
     public static AddressBlock? From(IPAddress ip)
     {
         ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;

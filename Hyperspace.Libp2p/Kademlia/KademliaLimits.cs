@@ -18,7 +18,9 @@ public static class KademliaLimits
     /// <summary>The timeout for a whole query.</summary>
     public static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(180);
 
-    /// <summary>The maximum time that a peer may leave a request stream idle, or may take to read a response.</summary>
+    /// <summary>
+    /// The maximum time that a remote peer may leave a request stream idle. The same limit applies to the time that the peer takes to read a response.
+    /// </summary>
     public static readonly TimeSpan StreamIdleTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
@@ -31,8 +33,7 @@ public static class KademliaLimits
     public const int MaxPeersPerIpGroupPerBucket = 2;
 
     /// <summary>
-    /// The number of invalid records that a peer may return before it is banned. A few are tolerated because an honest peer may have stored some invalid
-    /// records.
+    /// The number of invalid records that a peer may return before it is banned. A few are tolerated because even an honest peer may hold some invalid records.
     /// </summary>
     public const int MaxOffenses = 4;
 
@@ -43,8 +44,8 @@ public static class KademliaLimits
     public const int RequestsPerMinutePerPeer = 6000;
 
     /// <summary>
-    /// The maximum number of records and provider announcements processed per peer per minute, which is also the burst size. They are limited because each one
-    /// may require a signature check.
+    /// The maximum number of records and provider announcements processed per peer per minute. This value is also the burst size. The rate is limited because
+    /// each record or announcement may require a signature check.
     /// </summary>
     public const int WritesPerMinutePerPeer = 1200;
 
@@ -64,11 +65,14 @@ public static class KademliaLimits
     public const long MaxRecordStoreBytes = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of records stored for one peer. This is one sixteenth of the total, so that one peer cannot evict all other records.
+    /// The maximum number of records stored on behalf of one remote peer. This is one sixteenth of the limit for all peers together, so that one peer cannot
+    /// evict all other records.
     /// </summary>
     public const int MaxRecordsPerPeer = 1024;
 
-    /// <summary>The maximum total size of the records stored for one peer, in bytes. This is one eighth of the total.</summary>
+    /// <summary>
+    /// The maximum total size of the records stored on behalf of one remote peer, in bytes. This is one eighth of the limit for all peers together.
+    /// </summary>
     public const long MaxRecordBytesPerPeer = 8 * 1024 * 1024;
 
     /// <summary>The maximum number of keys for which provider records are stored.</summary>
@@ -77,7 +81,7 @@ public static class KademliaLimits
     /// <summary>The maximum number of providers stored per key, so that one key cannot fill the store.</summary>
     public const int MaxProvidersPerKey = 64;
 
-    /// <summary>The maximum number of keys stored per provider. This is one quarter of the total.</summary>
+    /// <summary>The maximum number of keys stored per provider. This is one quarter of the limit for all providers together.</summary>
     public const int MaxKeysPerProvider = 1024;
 
     /// <summary>The maximum number of addresses read per peer in a message. Further addresses are ignored.</summary>
@@ -90,7 +94,8 @@ public static class KademliaLimits
     public const int MaxRateLimitedPeers = 16 * 1024;
 
     /// <summary>
-    /// The maximum number of peers tracked for having returned invalid records. At the limit, the peer that has gone longest without an offense is evicted.
+    /// The maximum number of peers for which returned invalid records are counted. At the limit, the peer whose last invalid record is the oldest is no longer
+    /// tracked.
     /// </summary>
     public const int MaxOffenders = 1024;
 }

@@ -6,9 +6,10 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Keeps the routing table up to date and republishes this peer's announcements. This peer looks up its own key when the first peer is added and at every
-/// refresh. A periodic refresh also looks up a key in each non-empty bucket and pings peers that have not been seen recently. An announcement is republished
-/// when it is due, or if too few peers accepted it. The routing table is saved after each refresh, and the saved peers are verified at startup.
+/// Keeps the routing table up to date and republishes the local peer's announcements. The table is refreshed periodically, and also when it gets its first
+/// entry. Every refresh looks up the local peer's own key. A periodic refresh also looks up a key in each non-empty bucket and pings peers that have not been
+/// seen recently. An announcement is republished when it is due, or if too few peers accepted it. The routing table is saved after each refresh, and the saved
+/// peers are verified at startup.
 /// </summary>
 internal sealed class KademliaMaintenance(
     KademliaNode node,
@@ -43,7 +44,9 @@ internal sealed class KademliaMaintenance(
         Completion = Task.WhenAll(Task.Run(LoopAsync, CancellationToken.None), Task.Run(() => RunAsync(RestoreAsync), CancellationToken.None));
     }
 
-    /// <summary>Triggers an immediate refresh and republish round. Called when the first peer is added.</summary>
+    /// <summary>
+    /// Immediately refreshes the routing table and republishes the announcements that are due. Called when the routing table gets its first peer.
+    /// </summary>
     public void Wake() => _wake.Writer.TryWrite(false);
 
     /// <summary>Announces that this peer provides a key, and republishes the announcement periodically. Returns the number of peers that accepted it.</summary>

@@ -21,9 +21,9 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
         ExchangeAsync(peer, request.ToLengthPrefixed(), cancellationToken);
 
     /// <summary>
-    /// Sends a message that has no response, followed by a ping on the same stream. The remote peer handles requests in order and ends the stream if it rejects
-    /// one. A response to the ping therefore confirms that the message was accepted. Waiting for the stream to close would not confirm this, because js-libp2p
-    /// resets the stream whether or not it accepts the message.
+    /// Sends a message that has no response of its own, and uses a ping on the same stream to confirm that the message was accepted. The remote peer handles
+    /// requests in order, and ends the stream if it rejects one. A response to the ping therefore means that the message was accepted. The way in which the
+    /// stream ends cannot serve as confirmation, because js-libp2p resets the stream even after accepting the message.
     /// </summary>
     /// <exception cref="OperationCanceledException">The caller's token was canceled.</exception>
     public Task<KademliaRequestResult> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>

@@ -45,7 +45,7 @@ internal sealed class KademliaNode : IAsyncDisposable
 
     public bool IsConnected(PeerId peer) => _switch.ConnectedPeers.Contains(peer);
 
-    /// <summary>Returns the known addresses of a peer, which may be this peer.</summary>
+    /// <summary>Returns the known addresses of the given peer. The local peer's own id is also accepted.</summary>
     public IReadOnlyList<Multiaddr> GetAddresses(PeerId peer) => peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [];
 
     /// <summary>
@@ -69,7 +69,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Records that a DHT server peer is alive. Returns true if it became the first peer in the routing table.</summary>
+    /// <summary>Records that a peer in DHT server mode is alive. Returns true if that peer was just added to an empty routing table.</summary>
     public bool MarkSeen(PeerId peer)
     {
         RoutingEntry? questionable;
@@ -103,8 +103,8 @@ internal sealed class KademliaNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the peers that a query starts with: the routing table peers closest to the key. If there are too few, connected peers that run in DHT server
-    /// mode are added.
+    /// Returns the peers that a query starts with. These are the peers in the routing table that are closest to the key. If there are too few, connected peers
+    /// that run in DHT server mode are added.
     /// </summary>
     public IReadOnlyList<PeerId> GetSeedPeers(ReadOnlySpan<byte> key)
     {
@@ -182,7 +182,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         return result.Closest;
     }
 
-    /// <summary>Pings a peer at the given addresses and adds it to the routing table if it serves the DHT protocol.</summary>
+    /// <summary>Pings a peer at the given addresses. If the peer serves the DHT protocol, it is added to the routing table.</summary>
     public async Task<bool> VerifyAsync(PeerAddresses peer, CancellationToken cancellationToken)
     {
         if (peer.Peer == Self)
@@ -194,7 +194,10 @@ internal sealed class KademliaNode : IAsyncDisposable
         return await RequestAsync(peer.Peer, KademliaMessages.Ping(), cancellationToken).ConfigureAwait(false) is not null;
     }
 
-    /// <summary>Pings stale routing table peers, least recently seen first, and removes those that do not respond.</summary>
+    /// <summary>
+    /// Pings the peers in the routing table that have not been seen recently, and removes those that do not respond. The least recently seen peer is pinged
+    /// first.
+    /// </summary>
     public Task ProbeStaleAsync()
     {
         var now = _time.GetUtcNow();

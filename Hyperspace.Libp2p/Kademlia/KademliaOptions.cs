@@ -63,7 +63,7 @@ public sealed record KademliaOptions
     /// <summary>How long a query for a value or a peer's addresses keeps looking for a better result after it finds the first one.</summary>
     public TimeSpan ResultGracePeriod { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The number of peers that must return a value for a value query to end early.</summary>
+    /// <summary>The number of peers that must return a value before a search for that value can end early.</summary>
     public int Quorum { get; init; } = 16;
 
     /// <summary>The interval between routing table refreshes.</summary>

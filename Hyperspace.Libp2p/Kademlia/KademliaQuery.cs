@@ -61,15 +61,16 @@ internal sealed record QueryLimits
     /// </summary>
     public int MaxRequests { get; init; } = 256;
 
-    /// <summary>The maximum number of candidate peers, divided equally among the paths.</summary>
+    /// <summary>The maximum number of candidate peers that a query tracks, divided equally among its search paths.</summary>
     public int MaxPeers { get; init; } = 1024;
 }
 
 /// <summary>
 /// The state machine for an iterative Kademlia lookup along several independent paths. It does no I/O. The closest known peers are divided among the paths.
-/// Each path then continues only with peers named in the responses that it receives. A malicious peer on one path therefore cannot misdirect the other paths.
-/// Each peer is queried at most once. If several paths have the same peer as a candidate, its response or failure counts for all of them. At most alpha
-/// requests are in flight across all paths. The query always terminates because requests, peers and time are limited. This type is not thread-safe.
+/// Each path then continues only with the peers that it learns about from its own responses. A malicious peer on one path therefore cannot misdirect the other
+/// paths. Each peer is queried at most once. If several paths have the same peer as a candidate, that peer's response or failure counts for all those paths.
+/// Kademlia's alpha parameter limits the number of concurrent requests across all paths. The query always terminates because requests, peers and time are
+/// limited. This type is not thread-safe.
 /// </summary>
 internal sealed class KademliaQuery
 {
@@ -106,7 +107,7 @@ internal sealed class KademliaQuery
     public DateTimeOffset NextTick =>
         _waiting.First is { } first && first.Value.QueriedAt + _limits.RpcTimeout < _deadline ? first.Value.QueriedAt + _limits.RpcTimeout : _deadline;
 
-    /// <summary>Starts the query. The initial peers are sorted by distance, closest first, and assigned to the search paths in turn.</summary>
+    /// <summary>Starts the query. The initial peers are sorted by distance, closest first, and distributed round-robin among the search paths.</summary>
     public IReadOnlyList<QueryEffect> Start(IEnumerable<PeerId> seeds, DateTimeOffset now)
     {
         var nearest = seeds.Where(p => p != _self).Distinct().OrderBy(p => DhtKey.From(p).DistanceTo(_target)).ToList();

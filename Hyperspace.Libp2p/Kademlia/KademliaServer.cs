@@ -18,8 +18,8 @@ internal readonly record struct ServerReply(Message? Reply, string? Refusal)
 }
 
 /// <summary>
-/// Holds a peer's DHT state and computes the reply to each request from the message, its sender and the current time. This type does no I/O, reads no clock and
-/// is not thread-safe.
+/// Holds the local peer's DHT state and computes the reply to each request. The caller supplies the request, its sender and the current time. This type does no
+/// I/O, reads no clock and is not thread-safe.
 /// </summary>
 /// <param name="self">This peer's id.</param>
 /// <param name="options">The limits and validators.</param>
@@ -88,8 +88,8 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     }
 
     /// <summary>
-    /// Stores a value, unless the value is rejected or a better one is already stored for the key. <paramref name="source"/> is the peer that sent the value,
-    /// or null if the value comes from this peer. Returns the value that is now stored, or the reason for the rejection.
+    /// Stores a value for a key, unless the value is rejected or the key's validator prefers the value that is already stored. <paramref name="source"/> is the
+    /// remote peer that sent the value, or null for a local value. Returns the value that is now stored, or the reason for the rejection.
     /// </summary>
     public (ReadOnlyMemory<byte> Held, string? Refusal) Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PeerId? source, DateTimeOffset now)
     {
@@ -281,7 +281,8 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     }
 
     /// <summary>
-    /// Returns the routing table peers closest to a key, excluding the requester. Returns slightly more than k, because some peers may have no known address.
+    /// Returns the peers in the routing table that are closest to a key, excluding the requester. Returns slightly more than k peers, because the caller may
+    /// have to skip those without a known address.
     /// </summary>
     public IEnumerable<PeerId> GetCloserPeers(DhtKey target, PeerId requester) => Table.GetClosest(target, options.K + 2).Where(p => p != requester);
 

@@ -8,7 +8,7 @@ namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
 /// The libp2p Kademlia DHT (libp2p/specs kad-dht), running on a switch. It maintains a routing table of DHT server peers, runs lookups, and serves requests
-/// while in server mode. Local data is always checked first, so the DHT also works in a network with only one peer, where it responds immediately.
+/// while in server mode. Local data is always checked first. The DHT therefore works, and responds immediately, even if there are no other peers.
 /// </summary>
 public sealed class KademliaService : IContentRouting, IAsyncDisposable
 {
@@ -59,8 +59,8 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     internal int Refreshes => _maintenance.Rounds;
 
     /// <summary>
-    /// The DHT mode, which can be changed at any time. Other peers learn of a change through Identify. If this peer becomes a client, they remove it from their
-    /// routing tables. Its stored records are kept, and are served again if it returns to server mode.
+    /// The DHT mode, which can be changed at any time. Other peers learn of a change through Identify. After a change to client mode, they remove the local
+    /// peer from their routing tables. Records that are stored locally are kept, and are served again after a change back to server mode.
     /// </summary>
     public KademliaMode Mode
     {

@@ -12,7 +12,7 @@ internal sealed class OffenseTracker(int maxOffenses, TimeSpan banDuration, int 
 {
     private readonly Dictionary<PeerId, (int Count, DateTimeOffset Last)> _peers = [];
 
-    /// <summary>Records an offense. Returns true if the peer is now banned.</summary>
+    /// <summary>Records that a peer returned an invalid record. Returns true if the peer is now banned.</summary>
     public bool Add(PeerId peer, DateTimeOffset now)
     {
         var count = _peers.TryGetValue(peer, out var known) && now - known.Last < banDuration ? known.Count + 1 : 1;

@@ -7,10 +7,10 @@ internal sealed class QueryCandidate(PeerId peer)
 
     public QueryCandidateState State { get; set; }
 
-    /// <summary>The path that sent the request to this candidate, or null if no request was sent.</summary>
+    /// <summary>The search path that sent the request to this candidate peer, or null if no request was sent.</summary>
     public QueryPath? Owner { get; set; }
 
-    /// <summary>The number of hops to this candidate on the path that queried it.</summary>
+    /// <summary>The number of hops that the query needed to reach this candidate peer, counted along the search path that sent the request.</summary>
     public int Hops { get; set; }
 
     public DateTimeOffset QueriedAt { get; set; }
@@ -34,7 +34,7 @@ internal enum QueryCandidateState
 
 /// <summary>
 /// One of a query's independent search paths. It holds the candidate peers that this path has discovered, closest to the target first. The path is complete
-/// when its k closest candidates have responded, not counting candidates that failed. A response counts even if another path sent the request.
+/// when its k closest candidates have responded. Candidates whose request failed are ignored. A response counts even if another path sent the request.
 /// </summary>
 /// <param name="k">The number of closest candidates that must respond.</param>
 /// <param name="maxPeers">The maximum number of candidates. The farthest unqueried candidate is evicted first.</param>

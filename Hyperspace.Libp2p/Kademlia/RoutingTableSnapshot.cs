@@ -19,8 +19,8 @@ public interface IRoutingTableStore
 }
 
 /// <summary>
-/// The persisted format of a routing table: a size-limited protobuf message with a version, the peers and their addresses. Unrecognized data is decoded as an
-/// empty list.
+/// The format in which a routing table is saved. It is a size-limited protobuf message that holds a version, the peers and their addresses. Unrecognized data
+/// is decoded as an empty list of peers.
 /// </summary>
 public static class RoutingTableSnapshot
 {
@@ -33,7 +33,7 @@ public static class RoutingTableSnapshot
     private const uint Version = 1;
     private const int MaxAddresses = 8;
 
-    /// <summary>Encodes a snapshot. Peers that do not fit are omitted from the end of the list.</summary>
+    /// <summary>Encodes a snapshot of the routing table. If the snapshot would exceed the size limit, peers are dropped from the end of the list.</summary>
     public static byte[] Encode(IEnumerable<PeerAddresses> peers)
     {
         ArgumentNullException.ThrowIfNull(peers);

@@ -4,8 +4,8 @@ using Hyperspace.Libp2p.Kademlia.Wire;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// A search for the best value of a key. It collects valid values until enough peers (the quorum) have returned a value, or until the closest peers have all
-/// been queried. It then sends the best value to the peers that returned a worse one (libp2p/specs kad-dht, entry correction).
+/// A search for the best value of a key. The search collects valid values until enough peers (the quorum) have returned one, or until all the closest peers
+/// have been queried. It then sends the best value to the peers that returned a worse one (libp2p/specs kad-dht, entry correction).
 /// </summary>
 internal sealed class ValueSearch
 {

@@ -2,7 +2,7 @@ namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
 /// Stores DHT records for other peers. The number and size of the records are limited, both in total and per sending peer. When the store is full, the records
-/// whose keys are farthest from this peer's key are evicted first, because other peers are closer to those keys. This peer's own records are pinned: they are
+/// whose keys are farthest from the local key are evicted first, because other peers are better placed to store them. Records that were published locally are
 /// never evicted and do not count toward the limits. The caller supplies the time. This type is not thread-safe.
 /// </summary>
 internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
@@ -18,8 +18,8 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
     public long Bytes => _total.Bytes;
 
     /// <summary>
-    /// Adds or replaces a record. Returns false if a limit was exceeded and the new record was itself evicted, because its key is the farthest from this peer's
-    /// key.
+    /// Adds or replaces a record. If this exceeds a limit, the records whose keys are farthest from this peer's key are evicted. Returns false if the new
+    /// record was among those evicted.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.MulticastDns;
 
 /// <summary>
-/// Discovers peers on the local network with multicast DNS over IPv4 (libp2p/specs discovery/mdns). Advertises this peer and dials newly discovered peers.
-/// Packets are untrusted, so a discovered peer is accepted only after the secure handshake.
+/// Discovers peers on the local network with multicast DNS over IPv4 (libp2p/specs discovery/mdns). Advertises the local peer's addresses, and dials each newly
+/// discovered peer. Packets are untrusted, so a discovered peer is accepted only after the secure handshake.
 /// </summary>
 public sealed class MdnsDiscovery : IAsyncDisposable
 {

@@ -3,7 +3,9 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.Multistream;
 
-/// <summary>The output of a negotiation step: the bytes to send, and the protocol once it is selected.</summary>
+/// <summary>
+/// The output of one step of a multistream-select negotiation. It holds the bytes to send and, once a protocol has been agreed on, that protocol.
+/// </summary>
 internal readonly record struct NegotiationStep(ReadOnlyMemory<byte> Send, string? Selected);
 
 /// <summary>One side of multistream-select 1.0, implemented as a state machine that turns received bytes into a <see cref="NegotiationStep"/>.</summary>
@@ -108,7 +110,9 @@ internal sealed class MultistreamListener(Func<string, bool> supports) : Multist
 /// <summary>Runs a multistream-select negotiation over a byte channel.</summary>
 internal static class MultistreamExchange
 {
-    /// <summary>Runs the negotiation to completion and returns the selected protocol. Does not read past the last token.</summary>
+    /// <summary>
+    /// Runs the negotiation to completion and returns the selected protocol. Does not read any data that follows the last negotiation message.
+    /// </summary>
     /// <param name="channel">The channel to the remote peer.</param>
     /// <param name="negotiation">The local side of the negotiation. A negotiation that the caller canceled can be resumed.</param>
     /// <param name="timeout">The timeout for the negotiation.</param>

@@ -16,8 +16,8 @@ internal sealed record NoiseSession(PeerId RemotePeer, CipherState Send, CipherS
 
 /// <summary>
 /// The libp2p Noise handshake (libp2p/specs noise), implemented as a state machine that processes one complete message at a time. It uses the Noise XX pattern.
-/// Each side sends its identity key and a signature of its static Noise key, made with that identity key. Each side also lists its muxers, so that one can be
-/// selected during the handshake.
+/// Each side signs its static Noise key with its identity key, and sends the signature together with the public identity key. Each side also lists its muxers,
+/// so that one can be selected during the handshake.
 /// </summary>
 internal sealed class NoiseHandshake : IDisposable
 {
@@ -83,7 +83,9 @@ internal sealed class NoiseHandshake : IDisposable
         }
     }
 
-    /// <summary>Returns the session. Call this after the handshake is complete.</summary>
+    /// <summary>
+    /// Returns the result of the handshake: the remote peer's id, the ciphers and the selected muxer. Call this after the handshake is complete.
+    /// </summary>
     public NoiseSession Finish()
     {
         var (send, receive) = _noise.Split();

@@ -61,8 +61,8 @@ public interface IPubSub
     PubSubCounters Counters { get; }
 
     /// <summary>
-    /// Subscribes a handler to a topic. This peer stays subscribed to the topic until all handles returned for it are disposed. The handler receives messages
-    /// one at a time. It does not receive messages that this peer publishes.
+    /// Subscribes a handler to a topic. This peer stays subscribed to the topic until every subscription that this method returned for the topic is disposed.
+    /// The handler receives messages one at a time. It does not receive messages that this peer publishes.
     /// </summary>
     IDisposable Subscribe(string topic, Action<PubSubMessage> handler);
 

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Listens for inbound circuits through a relay and refreshes the reservation before it expires. The listener stops when the relay connection closes or the
-/// reservation expires.
+/// Listens for inbound circuits through a relay, and refreshes this peer's reservation at the relay before it expires. The listener stops when the relay
+/// connection closes or the reservation expires.
 /// </summary>
 internal sealed class CircuitListener : ITransportListener
 {

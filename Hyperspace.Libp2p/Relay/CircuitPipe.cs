@@ -20,11 +20,13 @@ internal enum CircuitEndReason
 
 /// <summary>
 /// Copies bytes between two streams in both directions. In each direction, the next read starts only after the previous write completes, so a slow receiver
-/// slows down the sender. Bytes are forwarded until the data limit is reached exactly. If any further byte arrives, both streams are reset.
+/// slows down the sender. All bytes up to the data limit are forwarded. If any further byte arrives, both streams are reset.
 /// </summary>
 internal static class CircuitPipe
 {
-    /// <summary>Relays bytes until both peers close or a limit is reached. Stream failures are returned as the result, not thrown.</summary>
+    /// <summary>
+    /// Relays bytes until both peers close their streams or a limit is reached. A stream failure is reported in the return value instead of being thrown.
+    /// </summary>
     public static async Task<CircuitEndReason> RunAsync(
         IPeerStream a,
         IPeerStream b,

@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.Transports;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Wraps a stream through a relay so that it can serve as the transport of a connection. The relayed connection is then secured and multiplexed like any other
+/// Adapts a relayed stream so that it can serve as the transport of a connection. The relayed connection is then secured and multiplexed like any other
 /// connection.
 /// </summary>
 internal sealed class CircuitStream(IPeerStream stream) : DuplexStream

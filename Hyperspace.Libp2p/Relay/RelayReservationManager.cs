@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Maintains a reservation at each configured relay while enabled. If a relay is unreachable or refuses, the reservation is retried with exponential backoff.
+/// Maintains a reservation at each configured relay, as long as reservations are enabled. If a relay is unreachable or refuses the reservation, the request is
+/// retried with exponential backoff.
 /// </summary>
 public sealed class RelayReservationManager : IAsyncDisposable
 {

@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// The Circuit Relay v2 service (libp2p/specs relay/circuit-v2). It grants reservations and relays connections to the peers that hold a reservation. The
-/// service never dials a target peer and never reaches one through another relay. It rejects requests that arrive over a relayed connection.
+/// The Circuit Relay v2 service (libp2p/specs relay/circuit-v2). It grants reservations, and it forwards connections to the peers that hold a reservation. The
+/// service reaches a target peer only over an existing direct connection, never by dialing or through another relay. It rejects requests that arrive over a
+/// relayed connection.
 /// </summary>
 public sealed class RelayService
 {

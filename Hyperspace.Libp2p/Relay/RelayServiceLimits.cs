@@ -21,7 +21,7 @@ public static class RelayServiceLimits
     /// <summary>The maximum number of open circuits that start at one peer. The same limit applies separately to circuits that end at one peer.</summary>
     public const int MaxCircuitsPerPeer = 16;
 
-    /// <summary>The maximum duration of a circuit. It gives the two peers enough time to establish a direct connection.</summary>
+    /// <summary>The maximum duration of a circuit. This is long enough for the peers at both ends to establish a direct connection.</summary>
     public static readonly TimeSpan MaxCircuitDuration = TimeSpan.FromMinutes(2);
 
     /// <summary>The maximum number of bytes that a circuit carries in each direction. Matches go-libp2p.</summary>

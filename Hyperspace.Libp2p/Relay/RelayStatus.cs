@@ -11,10 +11,10 @@ public enum RelayStatus
     /// <summary>The request succeeded.</summary>
     Ok = 100,
 
-    /// <summary>The relay refused the reservation, for example because it has too many.</summary>
+    /// <summary>The relay refused the reservation, for example because it already has too many reservations.</summary>
     ReservationRefused = 200,
 
-    /// <summary>The circuit limit for the initiator, the target or the whole relay was reached.</summary>
+    /// <summary>There are too many open circuits, either for the initiating peer, for the target peer, or for the relay as a whole.</summary>
     ResourceLimitExceeded = 201,
 
     /// <summary>The peer is not permitted to make this request.</summary>

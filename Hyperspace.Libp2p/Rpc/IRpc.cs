@@ -75,8 +75,8 @@ public interface IRpc
 public static class RpcUnary
 {
     /// <summary>
-    /// Calls a peer and returns its single response frame. This method waits until the peer completes the call. Returning earlier would cancel any work that
-    /// the handler does after it sends the frame.
+    /// Calls a remote method and returns its single response frame. This method does not return until the remote peer ends the call. Returning earlier would
+    /// cancel any work that the remote handler still does after sending the frame.
     /// </summary>
     /// <exception cref="RpcException">The call failed, or the peer did not return exactly one frame.</exception>
     public static async Task<ReadOnlyMemory<byte>> CallUnaryAsync(

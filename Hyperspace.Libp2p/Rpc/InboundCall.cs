@@ -147,7 +147,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
 
     /// <summary>
     /// Runs the handler and writes the frames that it yields. If the handler completes immediately after yielding its last frame, that frame is returned
-    /// instead of written. The caller can then send it together with the frame that ends the call.
+    /// instead of written. The last frame and the end-of-call marker can then be sent in a single write.
     /// </summary>
     private async Task<byte[]> RunHandlerAsync(RpcHandler handler, RpcCall call, TimedCancellation timer)
     {

@@ -122,7 +122,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
     }
 
-    /// <summary>Closes the stream if the call is complete. Otherwise resets the stream, which cancels the call on the callee.</summary>
+    /// <summary>Closes the stream if the call is complete. Otherwise resets the stream, which cancels the call on the remote peer.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_stream is { } stream)

@@ -9,7 +9,7 @@ internal static class RpcFrames
     public const uint Version = 1;
 
     /// <summary>
-    /// The number of bytes that a frame may contain in addition to its payload. They cover the protobuf tags and lengths, the method name and the trace
+    /// The number of bytes that a frame may contain in addition to its payload. This allows for the protobuf tags and lengths, the method name and the trace
     /// context.
     /// </summary>
     public const int Overhead = 1024;

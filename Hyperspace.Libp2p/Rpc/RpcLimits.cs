@@ -31,8 +31,8 @@ public static class RpcLimits
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The maximum number of inbound calls from one peer that are traced per minute. Without this limit, the caller alone would decide how many calls are
-    /// traced.
+    /// The maximum number of inbound calls per minute that are traced for one calling peer. Without this limit, the caller alone would decide how many calls
+    /// are traced.
     /// </summary>
     public const int TracesPerMinutePerPeer = 60;
 

@@ -7,8 +7,8 @@ namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>
 /// Implements <c>/hyperspace/rpc/1.0.0</c>, with one stream per call. The caller writes one request and keeps its side of the stream open until the call ends
-/// or fails. The callee writes each response frame as the handler yields it, subject to flow control. It then writes a final frame that marks the end of the
-/// call. If the caller resets the stream before then, the call is canceled on the callee. Closing only the write side does not cancel the call. See
+/// or fails. The serving peer writes each response frame as the handler yields it, subject to flow control. That peer then writes a final frame that marks the
+/// end of the call. If the caller resets the stream before that frame, the handler is canceled. Closing only the write side does not cancel the call. See
 /// <c>docs/protocol.md</c>, "rpc".
 /// </summary>
 public sealed class RpcService : IRpc, IAsyncDisposable

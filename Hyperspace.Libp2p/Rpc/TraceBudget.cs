@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>
-/// Limits how many inbound calls are traced per minute, both for each caller and in total. A caller can cause a call to be traced by setting the sampled flag
-/// or by sending no trace context. Without a limit, callers would therefore control how much trace data this peer stores and exports. A call over the limit
-/// keeps its trace id but is marked as not sampled. Its child activities are then recorded only if the sampler is configured to record everything.
+/// Limits how many inbound calls are traced per minute, both for each caller and in total. A caller can trigger tracing by setting the sampled flag or by
+/// sending no trace context. Without a limit, callers would therefore control how much trace data this peer stores and exports. A call over the limit keeps its
+/// trace id but is marked as not sampled. The activities within that call are then recorded only if the sampler is configured to record everything.
 /// </summary>
 internal sealed class TraceBudget(TimeProvider time)
 {

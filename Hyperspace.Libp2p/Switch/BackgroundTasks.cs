@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Tracks background tasks that are awaited only at shutdown, and logs their faults.</summary>
+/// <summary>Tracks background tasks and logs their exceptions. The tasks are not awaited until shutdown.</summary>
 internal sealed class BackgroundTasks(ILogger logger)
 {
     private readonly Lock _gate = new();

@@ -6,8 +6,9 @@ namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
 /// Tracks the open connections to each peer. A peer can have several connections, for example after both sides dial simultaneously. Each time a peer goes from
-/// disconnected to connected, it is assigned a new number, called its epoch. Observers use the epoch to detect every disconnect and reconnect, even in quick
-/// succession. A peer that has only limited relay connections does not count as connected, because most protocols cannot run over them.
+/// disconnected to connected, it is assigned a new number, called its epoch. Observers compare epochs to detect that a peer disconnected and reconnected,
+/// however quickly that happened. A peer does not count as connected if all its connections go through relays that limit data or duration. Most protocols
+/// cannot run over such connections.
 /// </summary>
 internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int maxInboundPerIp)
 {
@@ -49,8 +50,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
     }
 
     /// <summary>
-    /// Returns false if another inbound connection from this IPv4 address or IPv6 /64 would exceed a limit. The caller can then reject the connection without
-    /// upgrading it.
+    /// Returns whether the limits allow another inbound connection from the given IPv4 address or IPv6 /64. If they do not, the caller can reject the
+    /// connection before upgrading it.
     /// </summary>
     public bool CanAccept(IPAddress? group)
     {
@@ -130,8 +131,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         SelectBest(peer, c => !c.Limited) ?? (allowLimited ? SelectBest(peer, _ => true) : null);
 
     /// <summary>
-    /// Returns the oldest of a peer's usable connections that match the filter. If a liveness probe is still unanswered, some of the connections may be dead.
-    /// In that case, the connection that most recently received data is preferred.
+    /// Returns the oldest usable connection to a peer that matches the filter. However, if a ping on one of the connections is still unanswered, some of them
+    /// may be dead. In that case, the connection that most recently received data is preferred.
     /// </summary>
     public PeerConnection? SelectBest(PeerId peer, Predicate<PeerConnection> filter)
     {
@@ -175,7 +176,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         }
     }
 
-    /// <summary>Returns whether there is any connection to the peer, including a limited connection.</summary>
+    /// <summary>Returns whether there is any connection to the peer, including a relayed connection with a data or time limit.</summary>
     public bool Contains(PeerId peer)
     {
         lock (_gate)

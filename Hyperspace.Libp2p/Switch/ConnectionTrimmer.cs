@@ -14,9 +14,10 @@ internal readonly record struct TrimCandidate<T>(T Item, int Value, bool Protect
 internal static class ConnectionTrimmer
 {
     /// <summary>
-    /// Selects the connections to close in order to bring the connection count down to the low watermark. Returns none unless the count exceeds the high
-    /// watermark. Protected connections and new connections in their grace period are never selected. Limited relay connections are selected first. Ties are
-    /// broken by the lowest tag value, then the fewest streams, then the longest idle time.
+    /// Selects the connections to close in order to bring the connection count down to the low watermark. Selects nothing unless the count exceeds the high
+    /// watermark. Protected connections and new connections in their grace period are never selected. Relayed connections with a data or time limit are
+    /// selected first. Next come the connections whose peers have the lowest total tag value. Remaining ties are broken by the fewest streams, then by the
+    /// longest idle time.
     /// </summary>
     public static IReadOnlyList<T> SelectConnectionsToClose<T>(
         IReadOnlyCollection<TrimCandidate<T>> connections,

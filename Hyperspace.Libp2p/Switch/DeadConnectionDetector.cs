@@ -1,22 +1,25 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Detects which connections to a peer are dead, based on repeated probes of all of them. A missing response does not prove that a connection is dead, because
-/// the peer or this process may be busy. A connection counts as dead only if it stays silent while the peer responds on another connection.
+/// Detects which connections to a peer are dead by repeatedly pinging all of them. A missing response does not prove that a connection is dead, because the
+/// peer or this process may be busy. A connection therefore counts as dead only if its pings go unanswered while pings on another connection are answered.
 /// </summary>
 /// <typeparam name="T">The connection type.</typeparam>
 internal sealed class DeadConnectionDetector<T>
     where T : notnull
 {
-    /// <summary>The interval between checks. A probe sent at one check should have a response by the next.</summary>
+    /// <summary>
+    /// The interval between checks for dead connections. A ping that is sent during one check is expected to be answered before the next check.
+    /// </summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// The number of checks that a connection must fail to be considered dead. A check counts only if the peer responded on another connection.
+    /// The number of failed checks after which a connection is considered dead. A check counts as failed only if this connection was silent while another
+    /// connection to the same peer responded.
     /// </summary>
     public const int ChecksUntilDead = 10;
 
-    /// <summary>The number of consecutive checks in which no connection responds before the peer is redialed.</summary>
+    /// <summary>The number of consecutive checks without a response on any connection, after which the peer is dialed again.</summary>
     public const int ChecksUntilRedial = 4;
 
     /// <summary>The number of checks between redials.</summary>

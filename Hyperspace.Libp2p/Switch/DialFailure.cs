@@ -97,7 +97,7 @@ internal sealed class DialFailureCache(int max, TimeProvider time)
         }
     }
 
-    /// <summary>Returns the latest dial failure for an address, or null if the dial succeeded or the entry was evicted.</summary>
+    /// <summary>Returns the latest dial failure for an address. Returns null if the latest dial succeeded or the failure is no longer cached.</summary>
     public DialFailure? Find(Multiaddr address)
     {
         lock (_gate)

@@ -5,7 +5,7 @@ namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
 /// Creates outbound connections, with a limit on concurrent dials and a timeout for each address. A peer's addresses are dialed in parallel, and the first
-/// successful connection is used. An address that failed is subject to a backoff.
+/// successful connection is used. After a dial fails, its address is skipped for a backoff period.
 /// </summary>
 /// <param name="options">The switch options.</param>
 /// <param name="transportFor">Returns the transport that can dial an address, or null.</param>

@@ -76,8 +76,8 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
     }
 
     /// <summary>
-    /// Removes the token buckets of IP groups that are idle and back at their full allowance. Only recently active groups remain, so the total rate limit also
-    /// limits the number of buckets.
+    /// Removes the token buckets that are full and have no connection upgrade in progress. There is one bucket per IPv4 address or IPv6 /64. Only the buckets
+    /// of recently active addresses remain, so the total rate limit also bounds the number of buckets.
     /// </summary>
     private void Sweep()
     {

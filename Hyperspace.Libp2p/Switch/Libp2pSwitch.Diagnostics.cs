@@ -9,7 +9,10 @@ public sealed partial class Libp2pSwitch
     // Some implementations use nanoseconds as the record sequence number, and some use a counter.
     private const ulong MaxUnixMilliseconds = 253_402_300_799_999;
 
-    /// <summary>Returns the latest dial failure for an address (with or without <c>/p2p</c>), or null if the dial succeeded or the entry was evicted.</summary>
+    /// <summary>
+    /// Returns the latest dial failure for an address (with or without <c>/p2p</c>). Returns null if the latest dial succeeded or the failure is no longer
+    /// cached.
+    /// </summary>
     public DialFailure? GetLastDialFailure(Multiaddr address)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -17,8 +20,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Returns how far each connected peer's clock is ahead of the local clock. A peer's time is read from the sequence number of the signed peer record in its
-    /// Identify message. Only peers that run the same program as this peer are included, because they are known to use their clock as that number.
+    /// Returns how far each connected peer's clock is ahead of the local clock. Each Identify message contains a signed peer record, and this program uses the
+    /// current time as that record's sequence number. Other programs may not do so, so peers that run another program are omitted.
     /// </summary>
     public IReadOnlyDictionary<PeerId, TimeSpan> GetClockSkews()
     {

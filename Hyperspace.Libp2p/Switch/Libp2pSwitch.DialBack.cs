@@ -20,8 +20,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Announces the addresses at which other peers have successfully dialed this peer back (AutoNAT). They replace the previously confirmed addresses, and are
-    /// announced in addition to the configured ones.
+    /// Announces the addresses that AutoNAT dial-backs have confirmed as reachable. These addresses replace the previously confirmed ones, and are announced in
+    /// addition to the configured addresses.
     /// </summary>
     internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce(_options.AnnounceAddresses.Concat(addresses));
 }

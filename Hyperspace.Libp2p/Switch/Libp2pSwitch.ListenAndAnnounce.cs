@@ -64,7 +64,7 @@ public sealed partial class Libp2pSwitch
         return listener;
     }
 
-    /// <summary>Replaces the addresses that are announced in addition to the listen addresses. Notifies connected peers if they changed.</summary>
+    /// <summary>Replaces the addresses that are announced in addition to the listen addresses. Notifies connected peers if the addresses changed.</summary>
     internal void Announce(IEnumerable<Multiaddr> addresses)
     {
         Multiaddr[] next = [.. addresses.Select(a => a.WithoutPeer()).Distinct()];

@@ -6,8 +6,8 @@ namespace Hyperspace.Libp2p.Switch;
 public sealed partial class Libp2pSwitch
 {
     /// <summary>
-    /// How long to wait before suspecting that a connection is dead. If a stream does not open within this time, its connection is probed. If a probe is not
-    /// answered within this time, another connection is tried.
+    /// How long to wait before suspecting that a connection is dead. If a stream does not open within this time, a ping is sent on its connection. If a ping is
+    /// not answered within this time, another connection is tried.
     /// </summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
@@ -88,7 +88,7 @@ public sealed partial class Libp2pSwitch
         }
     }
 
-    /// <summary>Returns whether the connection responds promptly to a probe. If it does not, the caller should dial a new connection.</summary>
+    /// <summary>Returns whether the connection responds promptly to a ping. If it does not, the caller should dial a new connection.</summary>
     private async Task<bool> IsResponsiveAsync(PeerConnection connection, CancellationToken cancellationToken)
     {
         StartLivenessCheck(connection.RemotePeer);

@@ -10,8 +10,8 @@ namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
 /// The libp2p switch, which runs Noise and Yamux over TCP or another transport. Register protocols with <see cref="Handle(string, StreamHandler, int)"/>, then
-/// call <see cref="StartAsync"/>. If two peers dial each other simultaneously, they may have two connections. New streams are then opened on the older one. A
-/// peer counts as disconnected when its last connection closes.
+/// call <see cref="StartAsync"/>. If two peers dial each other simultaneously, they may have two connections. New streams are then opened on the older
+/// connection. A peer counts as disconnected when its last connection closes.
 /// </summary>
 public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 {
@@ -228,8 +228,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds a transport with lower priority than the existing transports. The relay transport must be added with this method, because it needs an existing
-    /// switch to open its streams. Call this before listening or dialing with the transport.
+    /// Adds a transport with lower priority than the existing transports. The relay transport must be added this way, because it opens its streams through the
+    /// switch and so can be created only after the switch. Call this before listening or dialing with the transport.
     /// </summary>
     internal void AddTransport(ITransport transport)
     {

@@ -3,7 +3,10 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Liveness probes, which detect connections that a network change dropped silently.</content>
 internal sealed partial class PeerConnection
 {
-    /// <summary>How long to wait for any incoming data after sending. If nothing arrives within this time, the connection is probed.</summary>
+    /// <summary>
+    /// How long to wait for any incoming data after data was sent. If nothing arrives within this time, the remote peer is pinged to check that the connection
+    /// is alive.
+    /// </summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
     private TaskCompletionSource? _pendingProbe;

@@ -59,8 +59,8 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>
-    /// Completes an optimistic negotiation, in which the stream was used without waiting for the remote peer to accept its protocol. Reads the remote peer's
-    /// response to the proposed protocol.
+    /// Reads the remote peer's response to the protocol that was proposed for a stream. This completes an optimistic negotiation, in which the stream is used
+    /// before the remote peer has accepted the protocol.
     /// </summary>
     /// <exception cref="IOException">The remote peer no longer supports the protocol, or the connection is closed.</exception>
     public async Task CompleteNegotiationAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal, CancellationToken cancellationToken)

@@ -9,15 +9,17 @@ internal sealed partial class PeerConnection
     private const int MaxPendingBytes = 256 * 1024;
 
     /// <summary>
-    /// The extra send buffer space reserved for control frames (pings, window updates, resets), in bytes. If this space fills up, the remote peer has stopped
-    /// reading, so the connection is closed.
+    /// The extra send buffer space reserved for control frames (pings, window updates, resets), in bytes. If even this space fills up, the remote peer is
+    /// assumed to have stopped reading, and the connection is closed.
     /// </summary>
     private const int ControlReserveBytes = 1024 * 1024;
 
     /// <summary>The number of waiting writers that are woken when a flush frees buffer space. Each woken writer then wakes one more.</summary>
     private const int WritersPerFlush = 4;
 
-    /// <summary>The time since the previous flush below which the connection is considered to be sending a burst.</summary>
+    /// <summary>
+    /// The threshold for detecting a burst of sends. If the previous flush was less than this long ago, the connection is considered to be in a burst.
+    /// </summary>
     private static readonly TimeSpan BurstThreshold = TimeSpan.FromMicroseconds(15);
 
     private readonly Queue<TaskCompletionSource> _waitingWriters = new();

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>The components of a connection that has been secured and has negotiated a muxer.</summary>
+/// <summary>The components of a connection after encryption and a stream multiplexer have been negotiated.</summary>
 /// <param name="Transport">The transport stream, which the connection owns.</param>
 /// <param name="Channel">The Noise channel over the transport.</param>
 /// <param name="RemotePeer">The authenticated remote peer.</param>
@@ -25,8 +25,8 @@ internal sealed record UpgradedConnection(
 );
 
 /// <summary>
-/// A connection to a peer. A read loop passes the received bytes to the Yamux session. A flush loop sends the outgoing frames, batching those that were
-/// buffered while the previous send was in progress. One lock serializes access to the session, and no code waits while holding that lock.
+/// A connection to a peer. One loop reads from the socket and passes the bytes to the Yamux session. Another loop sends the outgoing frames. Frames that are
+/// buffered during one send are batched into the next send. One lock serializes access to the session, and no code waits while holding that lock.
 /// </summary>
 internal sealed partial class PeerConnection
 {

@@ -34,7 +34,9 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
         }
     }
 
-    /// <summary>Logs that a peer could not be dialed. This is common, because other peers report addresses of peers that went offline long ago.</summary>
+    /// <summary>
+    /// Logs that a peer could not be dialed. This is common, because the addresses learned from the network often belong to peers that went offline long ago.
+    /// </summary>
     public void OnUnreachable(PeerId peer, string reason)
     {
         if (logger.IsEnabled(LogLevel.Information) && _unreachableLimiter.TryTake(out var more))

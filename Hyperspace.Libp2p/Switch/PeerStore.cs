@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>The source of a peer's address, in increasing order of confidence.</summary>
+/// <summary>How a peer's address was learned. The values are ordered from least to most trusted.</summary>
 internal enum AddressSource
 {
     /// <summary>A third party reported the address.</summary>
@@ -21,9 +21,9 @@ internal enum AddressSource
 
 /// <summary>
 /// A bounded store of peers' addresses and protocols. When the store is full, the least recently used disconnected peer is evicted. When a peer has too many
-/// addresses, those from the least trusted source are evicted first, starting with the least recently seen. The addresses of disconnected peers expire. A
-/// signed peer record replaces the addresses that the peer reported earlier, and any unsigned addresses that it reports later are ignored. A signed record that
-/// is older than the stored one does not change the addresses.
+/// addresses, those from the least trusted source are evicted first. Among equally trusted addresses, the least recently seen is evicted first. The addresses
+/// of disconnected peers expire. A signed peer record replaces the addresses that the peer reported earlier. After that, unsigned addresses from the peer are
+/// ignored. A signed record that is older than the stored one does not change the addresses.
 /// </summary>
 internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan addressTtl, TimeProvider time, Func<PeerId, bool> isConnected)
 {
@@ -61,7 +61,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    /// <summary>Adds addresses reported by a third party to the front of the peer's address list.</summary>
+    /// <summary>Adds addresses that a third party reported for a peer. They are placed at the front of that peer's address list.</summary>
     public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses)
     {
         lock (_gate)

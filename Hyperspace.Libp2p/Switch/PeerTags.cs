@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Stores the tags that protocols set on peers to influence which connections are closed when there are too many. A tag either adds to a peer's value or
-/// protects the peer from being disconnected. Each protocol must remove its own tags.
+/// Stores the tags that protocols set on peers. When there are too many connections, the tags influence which ones are closed. A tag either raises a peer's
+/// priority or protects the peer from being disconnected. Each protocol must remove its own tags.
 /// </summary>
 internal sealed class PeerTags
 {

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Decides who releases a stream's buffers when the stream is closed during a read. Of the read and the close, the one that finishes last releases them. Each
-/// state change is a single atomic operation, which prevents races.
+/// Tracks whether a stream is being read or has been closed, so that its buffers are released safely. If the stream is closed during a read, the operation that
+/// finishes last releases the buffers. Each state change is a single atomic operation, which prevents races.
 /// </summary>
 internal struct ReaderState
 {

@@ -16,14 +16,14 @@ public static class SwitchLimits
     public const int HighWater = 768;
 
     /// <summary>
-    /// The number of connections to keep when the switch closes excess connections. Keep this far enough below <see cref="HighWater"/> that each new connection
-    /// does not trigger another cleanup.
+    /// The number of connections to keep when the switch closes excess connections. Keep this well below <see cref="HighWater"/>, so that the switch does not
+    /// have to close connections again each time a new one opens.
     /// </summary>
     public const int LowWater = 640;
 
     /// <summary>
-    /// The maximum number of open connections per peer. Two are needed when both peers dial each other simultaneously, and each additional address that is
-    /// dialed can add another.
+    /// The maximum number of open connections per peer. Two connections result when both sides dial each other simultaneously. Dialing several of a peer's
+    /// addresses can create more.
     /// </summary>
     public const int MaxConnectionsPerPeer = 8;
 
@@ -62,7 +62,9 @@ public static class SwitchLimits
     /// <summary>The maximum number of addresses whose latest dial failure is stored for diagnostics. The oldest failure is evicted first.</summary>
     public const int MaxDialFailures = 256;
 
-    /// <summary>The timeout for the whole connection upgrade (security and muxer). Allows a few round trips on the slowest links.</summary>
+    /// <summary>
+    /// The timeout for the whole connection upgrade, which negotiates encryption and the muxer. It is long enough for a few round trips on the slowest links.
+    /// </summary>
     public static readonly TimeSpan UpgradeTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The timeout for a TCP connect to one address. Allows one lost packet to be retransmitted.</summary>

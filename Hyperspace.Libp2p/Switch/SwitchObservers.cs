@@ -42,8 +42,8 @@ internal sealed class SwitchObservers(
     }
 
     /// <summary>
-    /// Handles the result of Identify on a connection. The result is ignored if the peer has since disconnected or reconnected, which is detected by comparing
-    /// the given epoch with the current one.
+    /// Handles the result of Identify on a connection. The result is ignored if the peer has since disconnected or reconnected. This is detected with the
+    /// epoch, a number that changes each time the peer reconnects.
     /// </summary>
     public void OnIdentified(PeerRecord record, long epoch, bool changed)
     {

@@ -26,8 +26,8 @@ public sealed record SwitchOptions
 
     /// <summary>
     /// The protocols that use optimistic negotiation, which saves a round trip. Once the remote peer has accepted such a protocol on a connection, later
-    /// streams send data without waiting for it to accept again. List a protocol only if all its implementations can handle data that arrives together with the
-    /// protocol proposal. js-libp2p 3 sometimes cannot.
+    /// streams on that connection send data without waiting for another acceptance. List a protocol only if all its implementations can handle data that
+    /// arrives together with the protocol proposal. Version 3 of js-libp2p sometimes fails to handle such data.
     /// </summary>
     public IReadOnlySet<string> OptimisticProtocols { get; init; } = new HashSet<string>();
 
@@ -91,7 +91,7 @@ public sealed record SwitchOptions
     /// </summary>
     public TimeSpan DialBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The maximum value that <see cref="DialBackoff"/> grows to.</summary>
+    /// <summary>The upper limit for the redial delay, which starts at <see cref="DialBackoff"/> and doubles with each failed dial.</summary>
     public TimeSpan MaxDialBackoff { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <inheritdoc cref="SwitchLimits.MaxDialFailures"/>

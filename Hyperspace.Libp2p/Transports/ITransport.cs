@@ -9,8 +9,9 @@ namespace Hyperspace.Libp2p.Transports;
 internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, bool Limited = false)
 {
     /// <summary>
-    /// The transport's own handshake, or null if it has none. The handshake must run before <see cref="Stream"/> can carry data, and it returns a new stream
-    /// that owns the original one. It runs as part of the connection upgrade, under the upgrade timeout, so a slow client does not block the listener.
+    /// A function that runs the transport's own handshake, or null if the transport has none. The handshake must finish before <see cref="Stream"/> can carry
+    /// data. The function returns a new stream, which takes ownership of the original stream. The handshake runs during the connection upgrade and is subject
+    /// to the upgrade timeout, so a slow client does not block the listener.
     /// </summary>
     public Func<CancellationToken, Task<Stream>>? Handshake { get; init; }
 }

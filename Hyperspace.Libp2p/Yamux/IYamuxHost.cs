@@ -22,8 +22,8 @@ internal interface IYamuxHost
     void RemoteClosed(YamuxStream stream);
 
     /// <summary>
-    /// Called when a stream is reset. This happens if the remote peer resets it, if too much received data is unread, or if the remote peer's FIN does not
-    /// arrive in time after a local close.
+    /// Called when a stream is reset, either by the remote peer or by the session. The session resets a stream if too much received data is unread. It also
+    /// resets a locally closed stream if the remote peer's FIN does not arrive in time.
     /// </summary>
     void StreamReset(YamuxStream stream);
 

@@ -9,8 +9,8 @@ public static class YamuxLimits
     public const int MaxInboundStreams = 1000;
 
     /// <summary>
-    /// The maximum number of newly opened streams in each direction that have not been acknowledged yet. This limits how many streams are kept for a peer that
-    /// never responds.
+    /// The maximum number of newly opened streams that may be waiting for an acknowledgment. The limit applies separately to inbound and outbound streams. It
+    /// bounds the number of streams that are kept for a peer that never responds.
     /// </summary>
     public const int AckBacklog = 256;
 
@@ -18,19 +18,21 @@ public static class YamuxLimits
     public const uint MaxWindow = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum total number of bytes by which the receive windows of one connection may grow automatically. This is enough for four streams to reach the
-    /// maximum window.
+    /// The total number of bytes that auto-tuning may add to the receive windows of all streams on one connection. This is enough for four streams to reach the
+    /// maximum window size.
     /// </summary>
     public const long WindowBudget = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of received but unread bytes across all streams of a connection. The stream that exceeds the limit is reset. The limit is never
-    /// reached if the application keeps reading and reports its progress after every quarter of a window. This holds even if the windows have grown by the full
-    /// <see cref="WindowBudget"/>.
+    /// The maximum number of received but unread bytes across all streams of a connection. A stream whose data would exceed the limit is reset. An application
+    /// cannot reach the limit as long as it keeps reading, and tells the session each time it has read a quarter of a receive window. This is true even if
+    /// auto-tuning has enlarged the windows by the full <see cref="WindowBudget"/>.
     /// </summary>
     public const long UnreadBudget = 128 * 1024 * 1024;
 
-    /// <summary>The maximum payload size of an outbound data frame, in bytes. The frame and its header fit in one Noise frame.</summary>
+    /// <summary>
+    /// The maximum payload size of an outbound data frame, in bytes. The value is chosen so that the payload and the Yamux header fit in one Noise frame.
+    /// </summary>
     public const int MaxFrameSize = 65519 - YamuxHeader.Size;
 
     /// <summary>The timeout for a ping response, after which the connection is considered dead.</summary>

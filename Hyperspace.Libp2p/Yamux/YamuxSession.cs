@@ -3,12 +3,12 @@ namespace Hyperspace.Libp2p.Yamux;
 /// <summary>
 /// A Yamux session (hashicorp/yamux spec.md, libp2p/specs yamux), implemented as a state machine. It processes received bytes and local calls, and passes the
 /// resulting frames and events to an <see cref="IYamuxHost"/>. The session uses no socket, clock, task or lock. Its owner must make one call at a time and
-/// supply a monotonic time. Data is passed on as it arrives, so no buffer is allocated for the length that a frame declares.
+/// supply a monotonic time. Frame data is passed on as it arrives, so a frame that declares a large length does not cause a large allocation.
 /// </summary>
 /// <remarks>The SYN, FIN and RST flags are sent on window update frames of length zero, never on data frames. js-libp2p does the same.</remarks>
 internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IYamuxHost host)
 {
-    /// <summary>The protocol id used in multistream-select and in Noise early muxer negotiation.</summary>
+    /// <summary>The Yamux protocol id. It is used in multistream-select, and when the muxer is negotiated during the Noise handshake.</summary>
     public const string Protocol = "/yamux/1.0.0";
 
     private readonly Dictionary<uint, YamuxStream> _streams = [];
@@ -133,8 +133,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Reduces the unread byte counts of the stream and the session when bytes leave the stream's buffer. Removing a stream from the session does not reduce
-    /// the counts, because the stream's reader may still hold the bytes.
+    /// Reduces the count of unread bytes, for both the stream and the session, when bytes leave the stream's buffer. Merely removing a stream from the session
+    /// does not reduce the counts, because its bytes may still be buffered for the reader.
     /// </summary>
     private void ReleaseUnread(YamuxStream stream, uint count)
     {
@@ -228,8 +228,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Returns the ACK flag if the remote peer opened the stream and it has not been acknowledged yet, and marks the stream as acknowledged. Otherwise, returns
-    /// no flags.
+    /// Returns the ACK flag if the stream was opened by the remote peer and has not been acknowledged yet. The stream is then marked as acknowledged. In all
+    /// other cases, returns no flags.
     /// </summary>
     private YamuxFlags TakeAckFlag(YamuxStream stream)
     {

@@ -21,7 +21,7 @@ internal sealed class YamuxStream(uint id, bool inbound)
     /// <summary>The target size of the receive window, which grows through auto-tuning.</summary>
     public uint TargetWindow { get; internal set; } = YamuxOptions.InitialWindow;
 
-    /// <summary>The number of bytes that the application has read but that have not yet been reported to the remote peer in a window update.</summary>
+    /// <summary>The number of bytes that the application has read since the last window update was sent to the remote peer.</summary>
     public uint Credit { get; internal set; }
 
     /// <summary>The number of received bytes that the application has not read yet.</summary>

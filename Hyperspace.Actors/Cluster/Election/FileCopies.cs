@@ -18,8 +18,8 @@ namespace Hyperspace.Actors.Cluster.Election;
 public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
 {
     /// <summary>
-    /// The name of the file that records the last election term in which this process was the leader. Database copies from that term are not restored, because
-    /// the local files are newer.
+    /// The name of the file that records the last election term in which this process was the leader. File copies that were saved to the database during that
+    /// term are not restored, because the local files are newer.
     /// </summary>
     internal const string TermFile = "term";
 
@@ -65,8 +65,8 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     /// <summary>
-    /// Performs the initial upload of the data directory's files and SQLite stores to the database. Does nothing if the database already contains journal
-    /// events, because the data there may be newer. Any store data left in the database by an interrupted upload is overwritten.
+    /// Performs the first upload of the data directory's files and SQLite stores to the peer's database. Does nothing if that database already contains journal
+    /// events, because its data may be newer. If an earlier upload was interrupted, the store data that it left behind is overwritten.
     /// </summary>
     /// <exception cref="System.Data.Common.DbException">The database is unavailable, or this process is no longer the leader.</exception>
     /// <exception cref="DatabaseException">Another process has already run the peer on the database without this directory's data.</exception>
@@ -101,8 +101,8 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     /// <summary>
-    /// Restores the files from the database and deletes local conversations that have no copy there. If this process was also the previous leader, its files
-    /// are left unchanged. Call this method before the peer starts. Returns the number of restored files.
+    /// Restores the files from their copies in the database, and deletes local conversations that have no copy. If this process was also the previous leader,
+    /// the local files are left unchanged. Call this method before the peer starts. Returns the number of restored files.
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public async Task<int> RestoreAsync(CancellationToken cancellationToken)

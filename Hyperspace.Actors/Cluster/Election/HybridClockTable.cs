@@ -5,9 +5,9 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Stores the leader's clock in the database, so that timestamps never go backward after a failover. Other peers keep only the latest version of a record. They
-/// would therefore ignore prices and notes from a new leader whose clock is behind. The database clock serves as the common reference and does not have to be
-/// accurate.
+/// Stores the leader's clock in the database, so that timestamps never go backward after a failover. Other peers keep only the version of a record that has the
+/// latest timestamp. If a new leader's clock were behind, they would ignore its price updates and notes. Clocks are stored as offsets from the database
+/// server's clock, which does not have to be accurate.
 /// </summary>
 internal static class HybridClockTable
 {
@@ -41,8 +41,8 @@ internal static class HybridClockTable
     }
 
     /// <summary>
-    /// Updates the stored offset between the leader's clock and the database clock if the leader's clock has drifted or been adjusted. Also stores the time
-    /// according to the old offset, because signed records may already contain timestamps up to that time.
+    /// Updates the stored offset between the leader's clock and the database clock, if the leader's clock has drifted or been adjusted. Also saves the time
+    /// that the leader's clock would show without that change. Records may already have been signed with timestamps up to that time.
     /// </summary>
     public static async Task HeartbeatAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -17,7 +17,7 @@ internal static class JournalMigration
 
     /// <summary>
     /// Records in the database whether a data directory has journal files that still need to be migrated. This prevents another process from starting the peer
-    /// without those journals.
+    /// before those journals are in the database.
     /// </summary>
     public static async Task RegisterPendingAsync(NpgsqlConnection connection, string dataDirectory, CancellationToken cancellationToken)
     {
@@ -113,8 +113,8 @@ internal static class JournalMigration
     }
 
     /// <summary>
-    /// Returns whether a journal file's events are already in the database, which can happen after an interrupted startup. Returns null if the database
-    /// contains different events.
+    /// Returns whether a journal file's events are already in the database. They can be if an earlier startup was interrupted during the migration. Returns
+    /// null if the database contains different events.
     /// </summary>
     private static async Task<bool?> IsMigratedAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
     {

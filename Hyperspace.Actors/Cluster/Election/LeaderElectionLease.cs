@@ -11,9 +11,9 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Elects a leader among the processes of a peer that share a database. The leader holds a PostgreSQL advisory lock, which is released when the leader's
-/// connection closes. Each new leader also gets a higher term number, and the database accepts writes only from the current term. A leader that has lost the
-/// lock without noticing therefore cannot write.
+/// Elects a leader among the processes that run one peer and share its database. The leader holds a PostgreSQL advisory lock, which is released when the
+/// leader's connection closes. Each new leader also gets a higher term number, and the database accepts only writes that carry the current number. A former
+/// leader therefore cannot write, even if it has not noticed that it lost the lock.
 /// </summary>
 public sealed class LeaderElectionLease : IAsyncDisposable
 {
@@ -100,7 +100,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Releases the lease, so that another process can acquire it immediately.</summary>
+    /// <summary>Gives up leadership, so that another process can become the leader immediately.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -239,7 +239,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Sends heartbeats until the lease is disposed or lost, and reacquires the lock after a connection failure.</summary>
+    /// <summary>Sends heartbeats until this object is disposed or leadership is lost. Reacquires the leader lock after a connection failure.</summary>
     private async Task RunHeartbeatLoopAsync()
     {
         try

@@ -6,8 +6,8 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Accesses the <c>hyperspace.peer</c> table. The table records which peer owns the database, which data formats were written, and the current election term.
-/// The term is the fencing token that blocks writes from previous leaders.
+/// Accesses the <c>hyperspace.peer</c> table. The table records which peer owns the database, which data formats have been written, and the current election
+/// term. The term number serves as a fencing token: writes from previous leaders have a lower number and are rejected.
 /// </summary>
 internal static class PeerFencingTable
 {
@@ -61,7 +61,7 @@ internal static class PeerFencingTable
         }
     }
 
-    /// <summary>Verifies that this build can read every format that earlier leaders may have written.</summary>
+    /// <summary>Verifies that this build can read every data format that earlier leaders may have written to the database.</summary>
     /// <exception cref="DatabaseException">The database may contain a format that this build cannot read.</exception>
     public static async Task ValidateFormatsAsync(NpgsqlConnection connection, DatabaseOptions database, CancellationToken cancellationToken)
     {

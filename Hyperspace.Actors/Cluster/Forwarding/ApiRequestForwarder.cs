@@ -8,8 +8,8 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
 /// <summary>
-/// Listens on a follower's API port and forwards connections to the leader. Connections wait while there is no leader. If this process becomes the leader, the
-/// forwarder hands the socket to the local API server, so the port never closes.
+/// Listens on the API port of a process that is not the leader, and forwards connections to the leader. Connections wait while there is no leader. If this
+/// process becomes the leader, the forwarder hands the socket to the local API server, so the port never closes.
 /// </summary>
 public sealed class ApiRequestForwarder : IAsyncDisposable
 {
@@ -135,8 +135,9 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Connects to the leader's API, waiting for a leader if necessary. On success, returns the stream and the leader's address. The address is null if this
-    /// process is the leader. On failure, returns a null stream and the reason for the failure. The reason is null if there is no leader.
+    /// Connects to the leader's API, waiting for a leader to be elected if necessary. On success, returns the stream and the leader's address, which is null if
+    /// this process is the leader. On failure, returns a null stream and an error message in place of the address. The message is null if the failure is that
+    /// no leader exists.
     /// </summary>
     private async Task<(Stream? Server, string? Place)> ConnectToLeaderAsync(Socket caller)
     {

@@ -7,8 +7,8 @@ using Hyperspace.Actors.Cluster.Transport;
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
 /// <summary>
-/// Forwards a client's API connection from a follower to the leader. Each forwarded connection uses a separate TLS connection, identified by its ALPN protocol
-/// id. The leader sends one byte to confirm that its API is available. All further bytes are relayed unchanged.
+/// Forwards a client's API connection from a follower process to the leader. Each client connection gets its own TLS connection, which the leader recognizes by
+/// the ALPN protocol id. The leader sends one byte to confirm that its API is available. All further bytes are relayed unchanged.
 /// </summary>
 internal static class ForwardedConnection
 {

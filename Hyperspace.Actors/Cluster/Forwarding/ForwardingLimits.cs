@@ -13,10 +13,11 @@ public static class ForwardingLimits
     public const int BufferBytes = 16 * 1024;
 
     /// <summary>
-    /// The maximum time that a connection waits for a leader before it receives HTTP 503. For comparison, replacing a killed leader takes at most 15 seconds.
+    /// The maximum time that an API client waits for a leader to be elected before the client receives HTTP 503. For comparison, a failover takes at most 15
+    /// seconds after the leader is killed.
     /// </summary>
     public static readonly TimeSpan LeaderWaitTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>The timeout for one attempt to connect to the leader. The attempt is then retried.</summary>
+    /// <summary>The timeout for one attempt to connect to the leader. After a timeout, another attempt is made.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 }

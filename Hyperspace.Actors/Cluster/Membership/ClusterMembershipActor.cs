@@ -9,9 +9,9 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// Removes failed processes from the cluster, replacing Akka's split-brain resolver. In a network partition, the leader's side survives, because the leader was
-/// elected through the database. The leader downs members that are unresponsive or disconnected. A member that loses contact with the leader downs itself. A
-/// message between the leader and a member can therefore be lost only if that member is removed.
+/// Removes failed processes from the cluster, in place of Akka's split-brain resolver. In a network partition, the side that contains the leader survives,
+/// because the database decides who the leader is. The leader marks unresponsive or disconnected members as down. A member that loses contact with the leader
+/// marks itself as down. As a result, messages between the leader and a member are never lost unless that member is removed.
 /// </summary>
 internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 {
@@ -130,7 +130,8 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Stops the entities in all processes and leaves the cluster. A process that does not respond in time loses its unwritten events, as if it were killed.
+    /// Stops the entities in all processes and leaves the cluster. If a process does not respond in time, the events that it has not yet persisted are lost, as
+    /// in a crash.
     /// </summary>
     private async Task ShutdownAsync(ActorSystem system, IReadOnlyList<Address> members)
     {

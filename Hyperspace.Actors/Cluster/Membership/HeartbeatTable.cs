@@ -46,8 +46,8 @@ internal static class HeartbeatTable
     }
 
     /// <summary>
-    /// Terminates the database connection of a leader that holds the lock but has sent no heartbeat within the timeout. When a process hangs, the operating
-    /// system keeps its connection open, so the lock would otherwise never be released.
+    /// Terminates the leader's database connection if the leader has sent no heartbeat within the timeout. This releases the leader lock. Otherwise a hung
+    /// leader would hold the lock forever, because the operating system keeps the connection open.
     /// </summary>
     public static async Task TerminateUnresponsiveLeaderAsync(NpgsqlConnection connection, TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -4,24 +4,24 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// A message that starts, cancels or checks a call in another process of this peer. It is sent by <see cref="OutboundCalls"/>, and the receiving actor passes
-/// it to <see cref="InboundCalls"/>.
+/// A message that starts, cancels or checks a call in another process of this peer. <see cref="OutboundCalls"/> sends the message, and the receiving actor
+/// passes it to <see cref="InboundCalls"/>.
 /// </summary>
 internal interface ICallCommand : IInternalMessage
 {
-    /// <summary>
-    /// The id of the entity that the call is routed to, or an empty string to route the call to the leader. The call runs in the process that hosts the entity.
-    /// </summary>
+    /// <summary>The id of the entity whose host process should run the call. An empty string means that the leader process runs the call.</summary>
     string EntityId { get; }
 }
 
 /// <summary>The commands for calls between the processes of a peer. A call is identified by its sender and its call id.</summary>
 internal static class CallCommands
 {
-    /// <summary>Starts a call. The replies are any number of <see cref="CallEvents.PartSent"/> events followed by one final event.</summary>
+    /// <summary>
+    /// A message that starts a call in another process. The replies are any number of <see cref="CallEvents.PartSent"/> events followed by one final event.
+    /// </summary>
     public sealed record Begin(string EntityId, long CallId, IInternalMessage Request, string? Traceparent) : ICallCommand;
 
-    /// <summary>Cancels a call whose caller is no longer waiting for it.</summary>
+    /// <summary>A message that cancels a call because the caller has stopped waiting for the response.</summary>
     public sealed record Cancel(string EntityId, long CallId) : ICallCommand;
 
     /// <summary>
@@ -31,7 +31,7 @@ internal static class CallCommands
     public sealed record Check(string EntityId, long CallId) : ICallCommand;
 }
 
-/// <summary>An event that the process serving a call sends to the caller.</summary>
+/// <summary>An event that reports on a call between processes. The process that runs the call sends the event to the caller.</summary>
 internal interface ICallEvent : IInternalMessage
 {
     /// <summary>The id that the caller assigned to the call.</summary>
@@ -39,8 +39,8 @@ internal interface ICallEvent : IInternalMessage
 }
 
 /// <summary>
-/// A part of a call's response that may be large. After sending a large part, the call's handler is paused until the caller acknowledges it. As a result, the
-/// handler's limit on response size also covers data that is still in transit between processes.
+/// A part of a response that is sent between processes and may be large. After a large part is sent, the handler that produced it waits until the caller
+/// acknowledges the part. Data in transit therefore still counts toward the handler's limit on response size.
 /// </summary>
 internal interface ILargePart : IInternalMessage
 {
@@ -61,15 +61,18 @@ internal static class CallEvents
     public sealed record Completed(long CallId) : ICallEvent;
 
     /// <summary>
-    /// A reply that reports that the call was not started. The receiving process is leaving the cluster, so the target entity is about to move to another
-    /// process.
+    /// A reply that reports that a call was not started, because the process that received it is leaving the cluster. The call's target entity is about to move
+    /// to another process.
     /// </summary>
     public sealed record Declined(long CallId) : ICallEvent;
 
     /// <summary>The call failed with an <see cref="RpcStatus"/>.</summary>
     public sealed record Failed(long CallId, int Status, string Message) : ICallEvent
     {
-        /// <summary>Creates the failure for a call that was lost because the process running it stopped or the target entity moved.</summary>
+        /// <summary>
+        /// Creates the failure event for a call that was lost. A call is lost when the process that runs it stops, or when the target entity moves to another
+        /// process.
+        /// </summary>
         public static Failed Lost(long callId) =>
             new(callId, (int)RpcStatus.Unavailable, "The provider's process stopped while serving the call. Retry with the same request id.");
     }

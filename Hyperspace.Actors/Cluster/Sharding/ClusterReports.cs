@@ -23,8 +23,8 @@ internal sealed record MoneySpent(Amount Amount) : IInternalMessage;
 internal static class ClusterReports
 {
     /// <summary>
-    /// Reports a <see cref="MoneyEarned"/>, <see cref="MoneyRefunded"/>, <see cref="MoneySpent"/> or <see cref="Contracts.Activity"/> event. If a cluster
-    /// member is killed, the events that it has not yet sent to the leader are lost.
+    /// Sends an event to the peer's metrics or dashboard. The event can be a <see cref="MoneyEarned"/>, <see cref="MoneyRefunded"/>, <see cref="MoneySpent"/>
+    /// or <see cref="Contracts.Activity"/>. If a cluster member is killed, the events that it has not yet sent to the leader are lost.
     /// </summary>
     public static void Report(this ActorSystem system, object evt)
     {

@@ -11,9 +11,9 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 public static class EntityAskExtensions
 {
     /// <summary>
-    /// Sends a command to a local actor or shard region and waits for the reply. In a cluster, an idempotent command is resent whenever a member is removed,
-    /// because the command may have been lost. Other commands are not resent. If such a command targets a payer channel, the channel is prevented from moving
-    /// to another process until it replies.
+    /// Sends a command to a local actor or shard region and waits for the reply. In a cluster, the command may be lost when a member is removed. An idempotent
+    /// command is therefore resent after each removal, but other commands are not. While a non-idempotent command to a payer channel awaits its reply, that
+    /// channel cannot move to another process.
     /// </summary>
     /// <typeparam name="T">The type of a successful reply. A reply of another type is returned as an INTERNAL refusal.</typeparam>
     /// <param name="actor">The actor or region.</param>

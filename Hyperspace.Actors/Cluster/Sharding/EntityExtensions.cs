@@ -17,8 +17,8 @@ internal static class EntityExtensions
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Registers a region of entities under <typeparamref name="TKey"/>. Entities are not remembered across restarts and are never passivated automatically.
-    /// Each entity requests <c>Passivate(StopEntity.Instance)</c> itself when it is safe to stop.
+    /// Registers a region of entities under <typeparamref name="TKey"/>. Entities are not started again automatically after a restart, and idle entities are
+    /// not passivated automatically. When an entity can safely stop, it requests passivation with <c>Passivate(StopEntity.Instance)</c>.
     /// </summary>
     /// <param name="builder">The actor system's configuration builder.</param>
     /// <param name="name">The name of the region.</param>
@@ -35,8 +35,8 @@ internal static class EntityExtensions
         );
 
     /// <summary>
-    /// Registers a region like <see cref="WithEntities"/>, but shards the entities across all processes in a cluster. The entities must depend only on their
-    /// journal and their messages. Their commands and replies must be listed in <see cref="KnownTypes"/>. No message may be routable to more than one region.
+    /// Registers a region like <see cref="WithEntities"/>, but shards the entities across all processes in a cluster. An entity must depend only on its journal
+    /// and the messages that it receives. All commands and replies must be listed in <see cref="KnownTypes"/>. Each message must belong to at most one region.
     /// </summary>
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,

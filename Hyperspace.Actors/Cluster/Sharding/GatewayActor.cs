@@ -8,19 +8,26 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// <summary>The commands that cluster members send to the leader process (the gateway).</summary>
 internal static class GatewayCommands
 {
-    /// <summary>Looks up an actor by the name of its <see cref="ActorKeys"/> class. The reply is an <see cref="ActorIdentity"/>.</summary>
+    /// <summary>
+    /// A message that asks the leader process for an actor, identified by the name of its <see cref="ActorKeys"/> class. The reply is an
+    /// <see cref="ActorIdentity"/>.
+    /// </summary>
     public sealed record FindActor(string Key) : IInternalMessage;
 
     /// <summary>
-    /// A message that asks which of the given budget reservations belong to calls that are no longer running. The reply is <see cref="CallsEnded"/>.
+    /// A message that asks which of the given calls are no longer running. Each call is identified by the id of its reservation against the session's budget.
+    /// The reply is <see cref="CallsEnded"/>.
     /// </summary>
     public sealed record FindEndedCalls(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
-    /// <summary>A batch of events from a member. See <see cref="ClusterReports"/>.</summary>
+    /// <summary>A message in which a cluster member sends a batch of metrics and dashboard events to the leader. See <see cref="ClusterReports"/>.</summary>
     public sealed record Report(object[] Events) : IInternalMessage;
 }
 
-/// <summary>A reply that lists the budget reservations whose calls are no longer running in the leader process.</summary>
+/// <summary>
+/// A reply that lists the calls that are no longer running in the leader process. Each call is identified by the id of its reservation against the session's
+/// budget.
+/// </summary>
 internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInternalMessage, INotInfluenceReceiveTimeout;
 
 /// <summary>

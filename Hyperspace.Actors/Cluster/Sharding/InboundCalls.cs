@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. A call can be addressed to an entity, but this only selects the
-/// process. The entity forwards the call here and does not run the call itself. This type is thread-safe.
+/// Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. Addressing a call to an entity only selects the process that runs
+/// the call. The entity itself just forwards the call to this class. This type is thread-safe.
 /// </summary>
 internal sealed class InboundCalls(TimeProvider time)
 {
@@ -27,7 +27,7 @@ internal sealed class InboundCalls(TimeProvider time)
     public void Handle<TRequest>(Func<TRequest, CancellationToken, IAsyncEnumerable<object>> handler)
         where TRequest : IInternalMessage => _handlers[typeof(TRequest)] = (request, stop) => handler((TRequest)request, stop);
 
-    /// <summary>Registers the handler for a request type whose response has a single part. The handler returns null to send no part.</summary>
+    /// <summary>Registers the handler for a request type whose response is a single message. The handler can return null to send an empty response.</summary>
     public void HandleUnary<TRequest, TResponse>(Func<TRequest, CancellationToken, Task<TResponse?>> handler)
         where TRequest : IInternalMessage
         where TResponse : class

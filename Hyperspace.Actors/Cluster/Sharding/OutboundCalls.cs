@@ -114,7 +114,8 @@ internal sealed class OutboundCalls(TimeProvider time)
         public Channel<ICallEvent> Events { get; } = Channel.CreateUnbounded<ICallEvent>(new() { SingleReader = true, SingleWriter = true });
 
         /// <summary>
-        /// Whether the call has been sent. The call is not polled until then, because the target process would report an unknown call as lost.
+        /// Whether the call has been sent to the target process. The call's status is not polled before then, because the target would not recognize the call
+        /// and would report it as lost.
         /// </summary>
         public bool IsSent
         {
@@ -123,13 +124,15 @@ internal sealed class OutboundCalls(TimeProvider time)
         }
 
         /// <summary>
-        /// Whether the call has been pending long enough to be polled, which takes one full polling interval. Most calls complete sooner and are never polled.
+        /// Whether the call has been pending for a full polling interval, so that its status should now be polled. Most calls complete sooner and are never
+        /// polled.
         /// </summary>
         public bool IsCheckDue { get; set; }
     }
 
     /// <summary>
-    /// Routes each response to the call that is waiting for it. Also polls long-running calls, because no notification arrives if the target process stops.
+    /// Routes each response to the call that is waiting for it. Also polls the status of long-running calls, because no notification arrives if the target
+    /// process stops.
     /// </summary>
     private sealed class RepliesActor : HandlerActor, IWithTimers
     {

@@ -18,10 +18,12 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>Whether this process is the gateway.</summary>
     public bool IsGateway => gateway is null;
 
-    /// <summary>The gateway's address, or null if this process is the gateway.</summary>
+    /// <summary>The Akka address of the leader process (the gateway), or null if this process is the leader.</summary>
     public Address? GatewayAddress => gateway;
 
-    /// <summary>The <see cref="GatewayActor"/>. It is set before any entity starts.</summary>
+    /// <summary>
+    /// The <see cref="GatewayActor"/>, through which cluster members reach the leader process. This property is set before any entity starts.
+    /// </summary>
     public IActorRef Gateway { get; set; } = ActorRefs.Nobody;
 
     /// <summary>The actor that forwards a cluster member's metrics and dashboard events to the leader. See <see cref="ClusterReports"/>.</summary>
@@ -34,17 +36,19 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     public InboundCalls Inbound { get; } = new(time);
 
     /// <summary>
-    /// The ids of the budget reservations held by running calls. Only the leader process tracks them. After a session moves to another process, it uses this
-    /// set to find out which of its calls have ended.
+    /// The calls that are currently running, each identified by the id of its reservation against the session's budget. Only the leader process tracks them. A
+    /// session that has moved to another process checks this set to find out which of its calls have ended.
     /// </summary>
     public ConcurrentDictionary<string, bool> RunningCalls { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The entities in this process that may have unwritten events. They are stopped gracefully before the cluster shuts down.</summary>
+    /// <summary>
+    /// The entities in this process that may have events that are not yet persisted. These entities are stopped gracefully before the cluster shuts down.
+    /// </summary>
     public ConcurrentDictionary<IActorRef, bool> EntitiesWithPendingEvents { get; } = new();
 
     /// <summary>
-    /// A task that completes the next time a member leaves or is removed from the cluster. Completion is delayed until that member's shards are reachable
-    /// elsewhere. Messages sent to that member may have been lost.
+    /// A task that completes the next time a member leaves or is removed from the cluster. The task completes only after that member's shards have become
+    /// available in other processes. Messages sent to that member may have been lost.
     /// </summary>
     public Task NextRemoval => Volatile.Read(ref _removal).Task;
 

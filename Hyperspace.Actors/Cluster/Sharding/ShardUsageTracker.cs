@@ -4,8 +4,9 @@ using Hyperspace.Actors.Cluster.Transport;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Counts the in-flight calls in each shard of a region. Moving a shard restarts its entities, which then treat their open calls as lost. A shard is therefore
-/// moved only when it has no in-flight calls. The tracker runs in the leader process, because all calls pass through that process. This type is thread-safe.
+/// Counts the in-flight calls in each shard of a region. Moving a shard restarts its entities, and a restarted entity considers its unfinished calls lost. A
+/// shard is therefore moved only when it has no in-flight calls. The tracker runs in the leader process, because all calls pass through that process. This type
+/// is thread-safe.
 /// </summary>
 internal sealed class ShardUsageTracker(TimeProvider time)
 {
@@ -97,7 +98,7 @@ internal sealed class ShardUsageTracker(TimeProvider time)
         }
     }
 
-    /// <summary>Unblocks the calls to a shard after it has been reallocated.</summary>
+    /// <summary>Lets new calls reach a shard again after the shard has been moved to another process.</summary>
     public void Release(string shardId)
     {
         lock (_gate)

@@ -6,8 +6,9 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>
-/// The self-signed certificate that the processes of a peer use to authenticate each other. Every process has the same certificate in its data directory. TLS
-/// proves that the remote side holds the private key, so names, issuer and validity dates are not checked.
+/// The self-signed certificate that the processes of a peer use to authenticate each other. Every process has the same certificate in its data directory. The
+/// TLS handshake proves that the remote side holds the private key, which is sufficient. The certificate's names, issuer and validity dates are therefore not
+/// checked.
 /// </summary>
 internal static class ClusterCertificate
 {

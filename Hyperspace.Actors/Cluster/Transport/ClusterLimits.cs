@@ -12,7 +12,9 @@ internal static class ClusterLimits
     /// </summary>
     public const int MaxPendingHandshakes = 16;
 
-    /// <summary>The maximum size of a message between processes, in bytes. The limit is large enough for a session with its complete trace.</summary>
+    /// <summary>
+    /// The maximum size of a message between processes, in bytes. The limit is large enough to send a session together with its complete trace of operations.
+    /// </summary>
     public const int MaxMessageBytes = 64 * 1024 * 1024;
 
     /// <summary>

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>
-/// The allowlist of types that may be sent between the processes of a peer. It contains the records, enums, value types and protobuf messages of
-/// Hyperspace.Contracts, every <see cref="IInternalMessage"/>, and the few framework types that these use.
+/// The allowlist of types that may be sent between the processes of a peer. The list contains the records, enums, value types and protobuf messages of
+/// Hyperspace.Contracts, and every <see cref="IInternalMessage"/>. It also contains the few framework types that those types use.
 /// </summary>
 internal static partial class KnownTypes
 {
@@ -56,7 +56,8 @@ internal static partial class KnownTypes
         && type.Namespace != typeof(Envelope).Namespace;
 
     /// <summary>
-    /// Holds the known types, which are collected when the first message is serialized. A single-process peer therefore never has to scan for them.
+    /// Holds the list of types that may be sent between processes. The list is built when the first message is serialized, so a single-process peer never has
+    /// to build it.
     /// </summary>
     private static class LazyTypes
     {
@@ -100,7 +101,7 @@ internal static partial class KnownTypes
     }
 }
 
-/// <summary>The Hyperion surrogate for a protobuf message that is nested in a record.</summary>
+/// <summary>The form in which Hyperion serializes a protobuf message that is nested in a record. It consists of the message's type name and bytes.</summary>
 internal sealed record WireMessage(string Name, byte[] Bytes)
 {
     public static WireMessage From(IMessage message) => new(Resolve(message.Descriptor.FullName).Name, message.ToByteArray());

@@ -15,9 +15,10 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Issues the contexts of one task type. A context is the set of playbook lessons (bullets) and example runs (exemplars) given to an agent for one run. This
-/// persistent child of <see cref="TaskTypeActor"/> records each context, and later counts the run's outcome for or against the items in it. The playbook keeps
-/// the counts for lessons. This actor keeps the counts for example runs, and signs and publishes them by gossip.
+/// Issues the contexts of one task type. A context is the set of playbook lessons (bullets) and example runs (exemplars) that an agent is given before it
+/// attempts a task. This actor is a persistent child of <see cref="TaskTypeActor"/>. It records each context, so that the agent's success or failure can later
+/// be attributed to those lessons and examples. The playbook stores the success counts for lessons. This actor stores the success counts for examples, signs
+/// them and publishes them by gossip.
 /// </summary>
 internal sealed class ContextActor : JournaledActor, IWithTimers
 {
@@ -97,7 +98,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
             "Failed to persist the learning context (the lessons and examples selected for a run). Check the disk or the database, then try again."
         );
 
-    /// <summary>Stops the actor after all pending requests are answered and the count of new example runs is persisted.</summary>
+    /// <summary>Stops the actor, after answering all pending requests and persisting the number of new example runs.</summary>
     private void OnStop()
     {
         _isStopping = true;
@@ -161,7 +162,10 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     private string CreateContextId(long now) =>
         "ctx_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{_self}\n{_state.TaskType}\n{_state.IssuedCount}\n{now}")), 0, 8);
 
-    /// <summary>Forwards a run to be recorded. Rejects the run if its context id is unknown or was already used by another run.</summary>
+    /// <summary>
+    /// Forwards a run to the actor that records runs. The run's context id identifies the lessons and examples that the agent was given. The run is rejected if
+    /// that id is unknown or was already used by another run.
+    /// </summary>
     private void OnRecord(TrajectoryCommands.Record command)
     {
         if (_state.ValidateContextId(command.ContextId ?? "") is { } refusal)
@@ -204,8 +208,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Adds a local run to the count of example runs, if it qualifies as an example. The count is persisted in batches, or immediately when it is high enough
-    /// to start a new version of the example set. A count that is lost in a crash only delays that version.
+    /// Increments the number of local example runs, if the given run qualifies as an example. When this number reaches a threshold, it is persisted immediately
+    /// and a new version of the set of examples is saved. Other increments are persisted in batches. Losing them in a crash only delays the next version.
     /// </summary>
     private void CountExemplar(StoredTrajectory run)
     {
@@ -237,8 +241,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Returns the ids of all current example runs, starting with the best example for each distinct task. Includes <paramref name="newest"/>, which may not be
-    /// among the runs in memory yet.
+    /// Returns the ids of all runs that currently serve as examples. The best example for each distinct task comes first. The result includes
+    /// <paramref name="newest"/> even if that run has not yet been added to the runs in memory.
     /// </summary>
     private IEnumerable<string> GetGrowingSet(StoredTrajectory? newest)
     {
@@ -304,7 +308,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         );
     }
 
-    /// <summary>Persists the envelope and then invokes the callback. Does nothing if the envelope would not change the state.</summary>
+    /// <summary>Persists a signed record and then invokes the callback. Does nothing if the record would not change the state.</summary>
     private void PersistEnvelope(SignedEnvelope envelope, Action onPersisted)
     {
         if (ReferenceEquals(_state.Add(envelope), _state))

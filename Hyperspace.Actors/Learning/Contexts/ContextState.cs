@@ -10,22 +10,23 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// The immutable state of one task type's contexts. A context is the set of lessons and example runs given to an agent for one run. The state holds the
-/// contexts whose runs have not finished, every peer's outcome counts for example runs, and the versions of the example set. An outcome is counted only once
-/// per context.
+/// The immutable state of one task type's contexts. A context is the set of playbook lessons and example runs that an agent is given before it attempts a task.
+/// The state holds the contexts that are still waiting for the attempt's outcome. It also holds every peer's success counts for each example, and the saved
+/// versions of the set of examples. An outcome is counted only once per context.
 /// </summary>
 internal sealed record ContextState
 {
     /// <summary>
-    /// The maximum number of contexts whose runs have not finished yet. The oldest are dropped first. The same limit applies to the ids of finished contexts,
-    /// which are kept to distinguish a reused id from an unknown id.
+    /// The maximum number of contexts that can be waiting for a run's outcome. A context is the set of lessons and examples given to an agent for one run. The
+    /// oldest contexts are dropped first. The same limit applies to the ids of finished contexts, which are remembered so that a reused id can be distinguished
+    /// from an unknown one.
     /// </summary>
     public const int MaxContexts = 1_024;
 
     /// <summary>The task type.</summary>
     public required string TaskType { get; init; }
 
-    /// <summary>The signed outcome counts for example runs from all peers, including this peer.</summary>
+    /// <summary>Every peer's signed counts of how often each example run led to success, including this peer's counts.</summary>
     public required CreditState Credits { get; init; }
 
     /// <summary>The number of contexts issued so far.</summary>
@@ -34,7 +35,7 @@ internal sealed record ContextState
     /// <summary>The versions of the set of example runs.</summary>
     public ExemplarVersions Versions { get; init; } = ExemplarVersions.Empty;
 
-    /// <summary>This peer's outcome counts for each example run, keyed by the run's id.</summary>
+    /// <summary>This peer's counts of how often each example run was shown and led to success, keyed by the run's id.</summary>
     public ImmutableSortedDictionary<string, ExemplarTally> Counters { get; init; } =
         ImmutableSortedDictionary.Create<string, ExemplarTally>(StringComparer.Ordinal);
 
@@ -48,7 +49,10 @@ internal sealed record ContextState
     /// <summary>Creates a state in which no context has been issued.</summary>
     public static ContextState Empty(string taskType, string self) => new() { TaskType = taskType, Credits = CreditState.Empty(self, CreditLimits.Default) };
 
-    /// <summary>Checks that the context exists and is still waiting for its run's outcome. Returns null if so, and a refusal otherwise.</summary>
+    /// <summary>
+    /// Checks that an id refers to lessons and examples that were given to an agent and still await the outcome of its run. Returns null if so, and a refusal
+    /// otherwise.
+    /// </summary>
     public Refusal? ValidateContextId(string contextId) =>
         OpenContexts.Exists(context => context.ContextId == contextId) ? null
         : ClosedContextIds.Contains(contextId)
@@ -64,19 +68,25 @@ internal sealed record ContextState
         );
 
     /// <summary>
-    /// Returns the contexts (the issued lessons and examples) that a finished run used, oldest first. If the run has a context id, only that context is
-    /// returned. Otherwise the result contains the contexts that were issued to the run's session before the run was recorded. Later contexts belong to the
-    /// next run, and can exist if this run is delivered a second time.
+    /// Returns the contexts that a finished run used, oldest first. A context is a set of lessons and examples that was given to an agent. If the run has a
+    /// context id, only that context is returned. Otherwise, the result contains the contexts that the run's session received before the run was recorded. The
+    /// time limit matters when a run is delivered twice, because the session may by then have contexts for its next run.
     /// </summary>
     private ImmutableList<ContextHanded> FindContextsEndedBy(string? contextId, SessionId session, ulong recordedMs) =>
         contextId is not null ? OpenContexts.FindAll(context => context.ContextId == contextId)
         : session.Value.Length > 0 ? OpenContexts.FindAll(context => context.SessionId == session.Value && context.HandedMs <= recordedMs)
         : [];
 
-    /// <summary>Returns the ids of the lessons that were given to a finished run that is still awaiting reflection. Returns null for any other run.</summary>
+    /// <summary>
+    /// Returns the ids of the playbook lessons that were given to the agent for a finished run. Returns null if the run is unknown or has already been analyzed
+    /// for lessons.
+    /// </summary>
     public IReadOnlyList<string>? FindIssuedBullets(string trajectoryId) => UnreflectedRuns.Find(run => run.TrajectoryId == ToBytes(trajectoryId))?.BulletIds;
 
-    /// <summary>Creates the event that records a run's outcome for the contexts that it used. Returns null if no context is waiting for this run.</summary>
+    /// <summary>
+    /// Creates the event that attributes a run's outcome to the lessons and examples that the agent was given. Returns null if no lessons or examples are
+    /// waiting for this run's outcome.
+    /// </summary>
     public RunEnded? CreateRunEndedEvent(StoredTrajectory run, RunOrigin origin)
     {
         var signed = run.Parse();
@@ -97,12 +107,14 @@ internal sealed record ContextState
             };
     }
 
-    /// <summary>Returns true if adding the given number of local example runs would start a new version of the example set.</summary>
+    /// <summary>
+    /// Returns true if adding the given number of local example runs would reach the threshold at which a new version of the set of examples is saved.
+    /// </summary>
     public bool ReachesCheckpoint(long added) => Versions.LocalExemplarCount + added >= Versions.NextCheckpoint;
 
     /// <summary>
-    /// Creates the event that adds <paramref name="added"/> to the count of local example runs. If this starts a new version of the example set, the event also
-    /// lists the current examples, best first. <paramref name="growing"/> supplies that list.
+    /// Creates the event that adds <paramref name="added"/> to the number of local example runs. If the total reaches the threshold for saving a new version of
+    /// the set of examples, the event also lists the current examples, best first. <paramref name="growing"/> supplies that list.
     /// </summary>
     public ExemplarsCounted CreateCountEvent(long added, Func<IEnumerable<string>> growing)
     {
@@ -162,8 +174,8 @@ internal sealed record ContextState
     }
 
     /// <summary>
-    /// Returns the state after new local example runs were counted. If a new version of the example set is due but would be empty, it is postponed until the
-    /// next count.
+    /// Returns the state after the number of local example runs has increased. If the event lists examples, they are saved as a new version of the set of
+    /// examples. A version that would be empty is postponed until the next increase.
     /// </summary>
     public ContextState Apply(ExemplarsCounted e)
     {
@@ -183,14 +195,17 @@ internal sealed record ContextState
         return runs.Count > MaxContexts ? runs.RemoveAt(0) : runs;
     }
 
-    /// <summary>Merges a peer's signed outcome counts for example runs. Returns the same instance if nothing changes.</summary>
+    /// <summary>Merges a peer's signed counts of how often example runs led to success. Returns the same instance if nothing changes.</summary>
     public ContextState Add(SignedEnvelope envelope)
     {
         var credits = (CreditRecord.Read(envelope, TaskType, out _) ?? []).Aggregate(Credits, (state, record) => state.Merge(record));
         return ReferenceEquals(credits, Credits) ? this : this with { Credits = credits };
     }
 
-    /// <summary>Returns the local counters that have not been signed yet, in chunks that each fit into an envelope.</summary>
+    /// <summary>
+    /// Returns this peer's success counts for example runs that have changed since they were last signed. The counts are split into chunks that each fit into
+    /// one signed message.
+    /// </summary>
     public IEnumerable<ExemplarCredits> GetUnsignedCredits() =>
         Counters
             .Where(counter => Credits.FindLocal(counter.Key) is not { } signed || new ExemplarTally(signed.Retrieved, signed.Succeeded) != counter.Value)

@@ -15,10 +15,10 @@ internal sealed record FittedContext(IReadOnlyList<BulletView> Bullets, IReadOnl
 /// </summary>
 internal static class ContextTokenBudget
 {
-    /// <summary>The maximum number of exemplars when no token budget is set.</summary>
+    /// <summary>The maximum number of example runs to give to an agent that has not set a token budget.</summary>
     public const int DefaultExemplarCount = 3;
 
-    /// <summary>The maximum number of exemplars when a token budget is set.</summary>
+    /// <summary>The maximum number of example runs to give to an agent that has set a token budget.</summary>
     public const int MaxExemplars = 8;
 
     // An upper bound on token length, used to skip text that cannot fit without tokenizing it.

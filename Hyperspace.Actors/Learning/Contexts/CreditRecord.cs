@@ -6,7 +6,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// One peer's counts of how often an example run was shown and how often success followed. Includes the signed envelope that contains the counts.
+/// One peer's counts of how often an example run was shown to an agent and how often the agent then succeeded. Includes the signed envelope that contains the
+/// counts.
 /// </summary>
 /// <param name="TrajectoryId">The trajectory id of the exemplar.</param>
 /// <param name="Author">The id of the peer whose runs were shown the exemplar.</param>
@@ -43,7 +44,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         );
 
     /// <summary>
-    /// Reads the outcome counts for example runs from a verified envelope. Returns null and sets a refusal if the payload is not valid for the task type.
+    /// Reads a peer's success counts for example runs from a verified envelope. Returns null and sets a refusal if the payload is not valid for the task type.
     /// </summary>
     public static IReadOnlyList<CreditRecord>? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {

@@ -3,20 +3,22 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>The limits on the number of outcome counters stored for a task type's example runs. Each peer has one counter per example run.</summary>
+/// <summary>
+/// The limits on the number of counters stored for a task type. A counter holds one peer's report of how often one example run led to success.
+/// </summary>
 /// <param name="MaxLocal">The maximum number of this peer's counters.</param>
 /// <param name="MaxPerAuthor">The maximum number of counters of any single other author.</param>
 /// <param name="MaxRemote">The maximum number of counters of all other authors combined.</param>
 internal sealed record CreditLimits(int MaxLocal, int MaxPerAuthor, int MaxRemote)
 {
-    /// <summary>The default limits: 2,048 local counters, 256 per other author, and 4,096 for all other authors combined.</summary>
+    /// <summary>The default limits: 2,048 counters for this peer, 256 for each other peer, and 4,096 for all other peers combined.</summary>
     public static CreditLimits Default { get; } = new(2_048, 256, 4_096);
 }
 
 /// <summary>
-/// Tracks how often each example run led to success, with one grow-only counter per reporting peer and example. A merge keeps the higher count, so the result
-/// is the same despite reordering, duplicates or network partitions. When the size limit is reached, the peer with the most counters loses its smallest
-/// counter. This peer's own counters have a separate limit.
+/// Tracks how often each example run led to success. Each reporting peer has one grow-only counter per example. A merge keeps the higher count, so reordering,
+/// duplicates and network partitions do not affect the result. When the size limit is reached, the smallest counter of the peer that has the most counters is
+/// evicted. Local counters have a separate limit.
 /// </summary>
 internal sealed class CreditState
 {
@@ -48,7 +50,7 @@ internal sealed class CreditState
         _remoteCount = remoteCount;
     }
 
-    /// <summary>All records, sorted by author in ordinal order and then by count, highest first.</summary>
+    /// <summary>All records, sorted by author in ordinal order. Each author's records are sorted by count, highest first.</summary>
     public IEnumerable<CreditRecord> Records => _byAuthor.Values.SelectMany(records => records);
 
     /// <summary>The signed envelopes of the records. This peer's envelopes come first, followed by the envelopes with the highest counts.</summary>
@@ -71,10 +73,10 @@ internal sealed class CreditState
             0
         );
 
-    /// <summary>Returns each author's counters for an exemplar, sorted by author in ordinal order.</summary>
+    /// <summary>Returns every peer's success counts for an example run, sorted by peer id in ordinal order.</summary>
     public IEnumerable<CreditRecord> GetRecords(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.Values ?? [];
 
-    /// <summary>Returns this peer's signed counters for an exemplar, or null if there are none.</summary>
+    /// <summary>Returns this peer's signed success counts for an example run, or null if there are none.</summary>
     public CreditRecord? FindLocal(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.GetValueOrDefault(_self);
 
     /// <summary>
@@ -95,8 +97,8 @@ internal sealed class CreditState
     }
 
     /// <summary>
-    /// Returns the record to evict, or null if no limit is exceeded. The lowest-ranked record of the author with the most records is chosen (see
-    /// <see cref="FairShare"/>).
+    /// Returns the record to evict, or null if no limit is exceeded. The method finds the author that has the most records and picks that author's
+    /// lowest-ranked record (see <see cref="FairShare"/>).
     /// </summary>
     private CreditRecord? FindRecordToEvict(string author)
     {

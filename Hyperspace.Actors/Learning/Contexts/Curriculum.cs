@@ -5,9 +5,9 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Selects the goals that an agent should practice next, where a goal is a distinct task input. Only goals that succeed some of the time are selected, because
-/// constant success or failure teaches nothing. This is the frontier filter of Agent0 (arXiv:2511.16043). The result differs between peers, because each peer
-/// weights runs by how much it trusts their authors.
+/// Selects the goals that an agent should practice next, where a goal is a distinct task input. Only goals at which agents sometimes succeed and sometimes fail
+/// are selected, because constant success or failure teaches nothing. The Agent0 paper (arXiv:2511.16043) calls this the frontier filter. The result differs
+/// between peers, because each peer gives more weight to runs by authors that it trusts.
 /// </summary>
 internal static class Curriculum
 {
@@ -18,15 +18,16 @@ internal static class Curriculum
     public const double MaxSuccessRate = 0.8;
 
     /// <summary>
-    /// The maximum number of attempts that count for one author. Larger counts are scaled down, so that no author can dominate a success rate by volume.
+    /// The maximum number of one author's attempts that count toward a goal's success rate. Larger counts are scaled down, so that no author can dominate the
+    /// rate by reporting many attempts.
     /// </summary>
     public const int MaxAttemptsPerAuthor = 64;
 
     private const double Epsilon = 1e-9;
 
     /// <summary>
-    /// Returns the goals that succeed only some of the time, with success rates closest to 50% first. Ties are broken by descending number of attempts, then by
-    /// goal.
+    /// Returns the goals (distinct task inputs) that have both successes and failures. Goals with a success rate closest to 50% come first. On a tie, the goal
+    /// with more attempts comes first, and remaining ties are sorted by the goal's key.
     /// </summary>
     /// <param name="runs">The stored runs, best first.</param>
     /// <param name="getWeight">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
@@ -79,8 +80,8 @@ internal static class Curriculum
     }
 
     /// <summary>
-    /// Counts one author's attempts at a goal. Uses the totals that the author reported in its runs, because this peer may not store all of those runs. Falls
-    /// back to counting the stored runs.
+    /// Counts one author's attempts at the same task. This peer may not store all of the author's runs, so the method uses the running totals that the author
+    /// includes in each run. If those totals do not exceed the number of stored runs, it counts the stored runs instead.
     /// </summary>
     private static (long Tries, long Successes) CountAttempts(IReadOnlyList<StoredTrajectory> runs)
     {

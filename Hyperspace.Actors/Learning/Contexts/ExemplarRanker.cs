@@ -10,7 +10,10 @@ internal sealed record Exemplar(StoredTrajectory Run, double Value);
 /// <summary>Ranks runs for use as examples. The ranking is deterministic and does no I/O.</summary>
 internal static class ExemplarRanker
 {
-    /// <summary>The minimum similarity score of a run. Even a run with an unrelated input gets this score, because any example is better than none.</summary>
+    /// <summary>
+    /// The lowest similarity score that a run can get, even if its input is unrelated to the new task. The score is above zero because any example is better
+    /// than none.
+    /// </summary>
     private const double MinSimilarity = 0.01;
 
     // Values are rounded so that floating-point noise does not break ties.

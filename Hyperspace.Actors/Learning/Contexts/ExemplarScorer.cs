@@ -3,9 +3,9 @@ using Hyperspace.Actors.Learning.Trajectories;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Scores a run's quality as an example, based on how often the tasks that were shown it succeeded. For a run τ, the score is Q(τ) = Σ success·f(τ) / Σ f(τ),
-/// where f(τ) is how often a task was shown the run (arXiv:2505.00234). Failed tasks lower the score, although failed runs are never used as examples
-/// themselves. The score differs between peers, because each peer weights the reported counts by how much it trusts their authors.
+/// Scores a run's quality as an example (arXiv:2505.00234). The score is the success rate of the attempts in which an agent was shown this example. Failed
+/// attempts therefore lower the score, although they are never used as examples themselves. The score differs between peers, because each peer gives more
+/// weight to counts from authors that it trusts.
 /// </summary>
 /// <param name="Self">This peer's id.</param>
 /// <param name="Credits">The signed exemplar counters of all peers.</param>
@@ -22,16 +22,20 @@ internal sealed record ExemplarScorer(
     public const double Prior = 0.5;
 
     /// <summary>
-    /// The weight of <see cref="Prior"/> in the score. After a run has been shown this many times, the observed outcomes have the same weight as the prior.
+    /// The weight of the initial score (<see cref="Prior"/>), expressed as a number of outcomes. Once an example run has been shown this many times, its
+    /// observed outcomes count as much as the initial score.
     /// </summary>
     public const double PriorRetrievals = 4;
 
     /// <summary>
-    /// The maximum number of uses of an example that count from any one peer. This keeps a peer from dominating the score by reporting many uses.
+    /// The maximum number of one peer's reported uses that count toward an example run's score. This keeps a peer from dominating the score by reporting many
+    /// uses.
     /// </summary>
     public const ulong MaxRetrievalsPerAuthor = 32;
 
-    /// <summary>Returns the run's score, from 0 to 1. Counts that another peer reports for its own runs are ignored.</summary>
+    /// <summary>
+    /// Returns the run's quality as an example, from 0 to 1. If another peer authored the run, that peer's own success counts for the run are ignored.
+    /// </summary>
     public double Score(StoredTrajectory run)
     {
         var (succeeded, retrieved) = (Prior * PriorRetrievals, PriorRetrievals);

@@ -14,9 +14,10 @@ internal interface IBulletRecord
 }
 
 /// <summary>
-/// A bounded set that holds one record per author and playbook lesson. When two records for the same pair are merged, the higher-ranked record is kept. For
-/// grow-only counters, that is the newer record. Each author has its own limit. When the set is full, every author's best record takes priority over any
-/// author's second-best. Adding a record never improves the rank of another, so the result is the same regardless of arrival order or duplicates.
+/// A bounded set that holds at most one record for each combination of author and playbook lesson. If two records have the same author and lesson, the
+/// higher-ranked one is kept. For records of grow-only counters, the newer record always ranks higher. Each author also has an individual limit. When the set
+/// is full, every author's best record takes priority over any author's second-best. The result is the same regardless of arrival order or duplicates, because
+/// adding a record never improves the rank of another.
 /// </summary>
 internal sealed class AuthorPool<T>
     where T : class, IBulletRecord
@@ -47,7 +48,7 @@ internal sealed class AuthorPool<T>
     public static AuthorPool<T> Empty(int limit, int maxPerAuthor, IComparer<T> bestFirst) =>
         new(limit, maxPerAuthor, bestFirst, ImmutableDictionary<(string Author, string BulletId), T>.Empty);
 
-    /// <summary>Returns the record for an author and bullet, or null if there is none.</summary>
+    /// <summary>Returns an author's record for a playbook lesson, or null if there is none.</summary>
     public T? Find(string author, string bulletId) => _records.GetValueOrDefault((author, bulletId));
 
     /// <summary>
@@ -55,7 +56,7 @@ internal sealed class AuthorPool<T>
     /// </summary>
     public AuthorPool<T> Merge(T record) => Merge(record, records => FairShare.Order(records, _bestFirst, r => r.Author)[^1]);
 
-    /// <summary>Merges a record, using <paramref name="selectEvicted"/> to select the record to evict when the pool is over its limit.</summary>
+    /// <summary>Merges a record. If the set then exceeds its size limit, <paramref name="selectEvicted"/> chooses the record to evict.</summary>
     public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T> selectEvicted)
     {
         var key = (record.Author, record.BulletId);

@@ -13,7 +13,10 @@ internal sealed class AuthorWeights(string self, Func<string, double> getWeight,
     /// <summary>This peer's id.</summary>
     public string Self => self;
 
-    /// <summary>The weights without the provisional trust that unknown authors may receive. Use these weights for irreversible decisions.</summary>
+    /// <summary>
+    /// The weights based only on trust that authors have earned. The initial trust that is granted to unknown authors is left out. Use these weights for
+    /// irreversible decisions.
+    /// </summary>
     public AuthorWeights Earned => field ??= getEarnedWeight is null ? this : new AuthorWeights(self, getEarnedWeight);
 
     /// <summary>Creates weights that are the same for all authors.</summary>

@@ -2,12 +2,12 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The origin of a playbook lesson: a run or a reflection on a run, together with its author.</summary>
+/// <summary>The origin of a playbook lesson, together with its author. The origin is either a run or the analysis of a run.</summary>
 internal readonly record struct BulletSource(string Id, string Author);
 
 /// <summary>
-/// A mutable builder for a bullet, which is one lesson in a playbook. It collects data first from stored runs and then from peers' signed records, weighted by
-/// the trust in each author.
+/// A mutable builder for a bullet, which is one lesson in a playbook. The builder collects data first from stored runs and then from peers' signed records.
+/// Each author's data is weighted by how much that author is trusted.
 /// </summary>
 internal sealed class BulletDraft(string id, string section, AuthorWeights weights)
 {
@@ -22,13 +22,15 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     public string Section => section;
 
     /// <summary>
-    /// The text to display. Authors may write the same lesson with different case or spacing, which can matter if the text contains a parameter value. Text
-    /// that was generated from stored runs takes precedence, followed by the text of the most trusted author. Ties are broken in ordinal order.
+    /// The lesson's text, as it is displayed. Authors may write the same lesson with different case or spacing, which can matter if the text contains a
+    /// parameter value. Text that was generated from stored runs is preferred. Otherwise, the most trusted author's version is used. Ties are broken by ordinal
+    /// string comparison.
     /// </summary>
     public string Text { get; private set; } = "";
 
     /// <summary>
-    /// Whether the bullet is derived from stored runs. A derived bullet is never pruned, because it is recomputed whenever the stored runs change.
+    /// Whether the lesson was generated from stored runs. Such a lesson is never pruned from the playbook, because it is recomputed whenever the stored runs
+    /// change.
     /// </summary>
     public bool IsDerived { get; private set; }
 
@@ -44,11 +46,12 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     public IReadOnlyList<TombstoneRecord> Tombstones { get; set; } = [];
 
     /// <summary>
-    /// The time when the bullet's earliest evidence was signed, in Unix milliseconds, or <see cref="ulong.MaxValue"/> if there is no evidence.
+    /// The time when the earliest record that supports this lesson was signed, in Unix milliseconds. The value is <see cref="ulong.MaxValue"/> if there is no
+    /// such record.
     /// </summary>
     public ulong FirstSeenMs { get; private set; } = ulong.MaxValue;
 
-    /// <summary>Records that evidence for the bullet existed at the given time.</summary>
+    /// <summary>Records that the lesson existed at the given time. Only the earliest such time is kept.</summary>
     public void UpdateFirstSeen(HybridTime time) => FirstSeenMs = Math.Min(FirstSeenMs, time.WallMs);
 
     /// <summary>Marks the lesson as generated from stored runs, and displays the generated text.</summary>
@@ -75,7 +78,8 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     public void AddEvidence(string author, BulletEvidence evidence) => _evidence[author] = _evidence.GetValueOrDefault(author).Plus(evidence);
 
     /// <summary>
-    /// Returns the sum of all authors' outcome counts, weighted by trust. Each count is first capped at <see cref="Playbook.MaxCountPerAuthor"/>.
+    /// Returns how often the lesson was helpful, harmful or neutral, summed over all authors and weighted by trust. Each count is capped at
+    /// <see cref="Playbook.MaxCountPerAuthor"/> before it is weighted.
     /// </summary>
     public WeightedEvidence GetWeightedEvidence() =>
         _evidence.Aggregate(default(WeightedEvidence), (sum, entry) =>

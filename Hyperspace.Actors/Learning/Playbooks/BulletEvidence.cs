@@ -42,19 +42,20 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
 }
 
 /// <summary>
-/// The outcome counts of several authors for one playbook lesson, weighted by trust and summed. Values are integers in thousandths of an outcome, so that the
-/// sum does not depend on the order of addition.
+/// The total counts of how often one playbook lesson was helpful, harmful or neutral, with each author weighted by trust. The counts are stored as integers, in
+/// units of 1/1000, so that the sum does not depend on the order of addition.
 /// </summary>
 internal readonly record struct WeightedEvidence(ulong Helpful, ulong Harmful, ulong Neutral)
 {
     /// <summary>The weight of one outcome from a fully trusted author.</summary>
     public const ulong Unit = 1_000;
 
-    /// <summary>Whether any trusted author has counted the bullet as helpful or harmful.</summary>
+    /// <summary>Whether any trusted author has rated the playbook lesson as helpful or harmful.</summary>
     public bool IsProven => Helpful + Harmful > 0;
 
     /// <summary>
-    /// The share of outcomes that were helpful, from 0 to 1. One helpful and one harmful outcome are added as a prior, so a lesson without outcomes scores 0.5.
+    /// The fraction of the lesson's helpful and harmful ratings that are helpful, from 0 to 1. One rating of each kind is added as a prior, so an unrated
+    /// lesson scores 0.5.
     /// </summary>
     public double Score => (double)(Helpful + Unit) / (Helpful + Harmful + (2 * Unit));
 

@@ -15,8 +15,8 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Members, WeightedEvidence Evidence, bool IsHidden, bool IsToBePruned)
 {
     /// <summary>
-    /// A total order that puts lessons with trusted authors first. Within each group, lessons already rated helpful or harmful come first. Remaining ties are
-    /// sorted by descending score.
+    /// A comparer that sorts playbook lessons from best to worst. Lessons by trusted authors come first. Next, lessons that have been rated helpful or harmful
+    /// come before unrated ones. Remaining ties are sorted by descending score.
     /// </summary>
     public static IComparer<EvaluatedBullet> BestFirst { get; } =
         Comparer<EvaluatedBullet>.Create(
@@ -32,26 +32,27 @@ internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Me
 }
 
 /// <summary>
-/// Decides which playbook lessons (bullets) are shown (ADR-0021). A lesson is hidden once enough outcomes show that it is ineffective. A peer can also prune
-/// the lesson by signing a tombstone, which records the outcomes counted so far. Those outcomes then no longer count. A pruned lesson stays hidden until enough
-/// new outcomes from more than one author support it.
+/// Decides which playbook lessons (bullets) are shown (ADR-0021). A lesson is hidden once enough ratings show that it is ineffective. A peer can also prune the
+/// lesson by signing a removal record, called a tombstone. The tombstone lists the ratings so far, and those ratings are ignored from then on. A pruned lesson
+/// is shown again only if it gets enough new helpful ratings from more than one author.
 /// </summary>
 internal static class BulletPruning
 {
     /// <summary>
-    /// The minimum number of outcomes needed to prune a lesson. The same number of new helpful outcomes is needed to show a pruned lesson again.
+    /// The minimum number of ratings that a playbook lesson needs before it can be pruned. The same number of new helpful ratings is needed to show a pruned
+    /// lesson again.
     /// </summary>
     public const ulong MinEvidence = 3;
 
     /// <summary>
-    /// The minimum number of authors that must report a pruned bullet as helpful before it is shown again. Does not apply if this peer has enough helpful
-    /// outcomes itself.
+    /// The minimum number of authors that must rate a pruned playbook lesson as helpful before it is shown again. This minimum does not apply if this peer's
+    /// own runs provide enough helpful ratings.
     /// </summary>
     public const int MinAuthorsToRevive = 2;
 
     /// <summary>
-    /// The combined trust, in thousandths, that other peers need for their decision to prune a lesson to apply on this peer. Not used if this peer has pruned
-    /// the lesson itself.
+    /// The trust threshold for accepting other peers' decisions to prune a playbook lesson, in thousandths of full trust. The trust weights of the peers that
+    /// pruned the lesson must add up to at least this value. The threshold does not apply if the lesson was also pruned locally.
     /// </summary>
     public const ulong MinTombstoneWeight = WeightedEvidence.Unit / 2;
 
@@ -78,8 +79,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Returns true if enough outcomes show that a lesson is harmful at least as often as it is helpful, or never has any effect. The ACE paper calls these
-    /// cases "problematic" and "unused".
+    /// Returns true if a playbook lesson has enough ratings to be judged ineffective. A lesson is ineffective if it is harmful at least as often as it is
+    /// helpful, or if it never has any effect. The ACE paper calls these cases "problematic" and "unused".
     /// </summary>
     public static bool IsIneffective(WeightedEvidence evidence) =>
         evidence.IsProven
@@ -99,8 +100,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Sums each author's outcome counts for a group of lessons. Returns the total counts, the counts added since the lessons were pruned, and whether any
-    /// lesson in the group is pruned.
+    /// Sums each author's ratings for a group of nearly identical playbook lessons. Returns the totals, the totals without the ratings made before pruning, and
+    /// whether any lesson in the group is pruned.
     /// </summary>
     private static (Dictionary<string, BulletEvidence> All, Dictionary<string, BulletEvidence> Beyond, bool IsPruned) CollectEvidence(
         IReadOnlyList<BulletDraft> group,
@@ -135,8 +136,8 @@ internal static class BulletPruning
         );
 
     /// <summary>
-    /// Returns the pruning decisions (tombstones) for a lesson that apply on this peer, or null if there are none. This peer's own decision always applies.
-    /// Other peers' decisions apply if the combined trust in those peers is high enough, unless the lesson has been helpful in this peer's runs.
+    /// Returns the decisions to prune a playbook lesson (tombstones) that this peer accepts, or null if there are none. A local decision is always accepted.
+    /// Decisions by other peers are accepted if the combined trust in those peers is high enough and the lesson has not been helpful in local runs.
     /// </summary>
     private static List<TombstoneRecord>? GetEffectiveTombstones(BulletDraft draft, AuthorWeights weights)
     {
@@ -155,8 +156,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Returns the part of an author's outcome counts that is ignored because it predates the pruning of the lesson. Only pruning by this peer, or by peers
-    /// with enough combined trust, is considered.
+    /// Returns the counts of an author's ratings that were made before the lesson was pruned, and are therefore ignored. The counts come only from this peer's
+    /// pruning record, or from the records of peers with enough combined trust.
     /// </summary>
     private static BulletEvidence GetCoveredEvidence(string author, List<TombstoneRecord> tombstones, AuthorWeights weights)
     {
@@ -202,8 +203,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Selects the runs and reflections to list as a lesson's sources. Authors take turns contributing one source each, starting with the most trusted author.
-    /// Untrusted authors are used only if there are no trusted authors.
+    /// Selects the runs and run analyses to list as the sources of a playbook lesson. Sources are picked round-robin from the authors, starting with the most
+    /// trusted author. Untrusted authors are used only if there are no trusted authors.
     /// </summary>
     private static IReadOnlyList<string> SelectSources(IReadOnlyList<BulletDraft> group, AuthorWeights weights)
     {

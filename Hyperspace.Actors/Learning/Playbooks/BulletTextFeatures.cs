@@ -179,7 +179,9 @@ internal sealed class BulletTextFeatures
         _norm = _counts.Sum(count => count * count);
     }
 
-    /// <summary>The keywords of the text. Only bullets with the same key are compared.</summary>
+    /// <summary>
+    /// The keywords of the text, such as numbers, quoted words and negations. Two playbook lessons are compared for similarity only if they have the same key.
+    /// </summary>
     public string Key { get; }
 
     /// <summary>Extracts the features of a string of at most <see cref="PlaybookRules.MaxTextBytes"/> bytes.</summary>

@@ -3,7 +3,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>One author's outcome counts for one playbook lesson, together with the signed envelope that contains the counts.</summary>
+/// <summary>
+/// One author's counts of how often a playbook lesson was helpful, harmful or neutral. Includes the signed envelope that contains the counts.
+/// </summary>
 /// <param name="BulletId">The bullet's id.</param>
 /// <param name="Author">The author's peer id.</param>
 /// <param name="Count">The bullet's section, text, counters and sources. Do not modify this message.</param>

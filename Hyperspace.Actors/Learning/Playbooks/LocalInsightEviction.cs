@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Chooses which of this peer's outcome counters for playbook lessons to evict. Counters that have not changed since this peer pruned the lesson are evicted
-/// first, because the pruning record contains the same values. Otherwise the highest counters are kept. The newest counters are also kept, because they have
-/// not had time to grow.
+/// Chooses which of this peer's rating counters to evict when there are too many. Each counter tracks how well one playbook lesson has worked. Counters of
+/// pruned lessons are evicted first if they have not changed since the pruning, because the pruning record holds the same values. Otherwise, the lowest counter
+/// is evicted. The newest counters are exempt, because they have not had time to grow.
 /// </summary>
 internal static class LocalInsightEviction
 {
@@ -20,7 +20,7 @@ internal static class LocalInsightEviction
     );
 
     /// <summary>
-    /// Returns the record to evict. As long as the same lessons are pruned, the choice does not depend on the order in which the records arrived.
+    /// Returns the record to evict. For a given set of pruned lessons, the result is the same regardless of the order in which the records arrived.
     /// </summary>
     /// <param name="records">The records, numbering one more than the limit.</param>
     /// <param name="findTombstone">A function that returns this peer's tombstone for a bullet, or null if there is none.</param>

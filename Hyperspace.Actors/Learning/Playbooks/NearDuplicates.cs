@@ -1,18 +1,19 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Groups playbook lessons that have nearly the same text (ACE, arXiv:2510.04618). Each lesson joins the first group whose first lesson it closely matches, or
-/// else starts a new group. Lessons are processed in a fixed order, so every peer forms the same groups. Grouping does not modify any stored record, so a group
-/// can split again when its first lesson is removed.
+/// Groups playbook lessons that have nearly the same text (ACE, arXiv:2510.04618). Each group is represented by the lesson that started it. A lesson joins the
+/// first group with a closely matching representative, or else starts a new group. Lessons are processed in a fixed order, so every peer forms the same groups.
+/// Grouping does not modify any stored record, so a group can split again when its representative is removed.
 /// </summary>
 internal static class NearDuplicates
 {
     /// <summary>
-    /// The maximum number of lessons to compare. The lessons with the most recorded outcomes are selected, and each remaining lesson forms its own group.
+    /// The maximum number of playbook lessons that are checked for near-duplicates. The lessons with the most ratings are checked, and the rest are left
+    /// ungrouped.
     /// </summary>
     public const int MaxCompared = 512;
 
-    /// <summary>Groups the bullets. The first bullet of each group provides the group's id and text.</summary>
+    /// <summary>Groups playbook lessons that have nearly the same text. The first lesson of each group provides the group's id and text.</summary>
     /// <param name="drafts">The bullets to group, which must be distinct.</param>
     /// <remarks>
     /// Only lessons that trusted authors have rated are compared. This prevents an untrusted author from replacing the text of an established lesson.

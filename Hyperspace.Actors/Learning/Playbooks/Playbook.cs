@@ -4,16 +4,18 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// One peer's view of the lessons (bullets) learned for a task type. Lessons come from comparing stored runs and from reflections on individual runs, and are
-/// merged by id. Nearly identical lessons are grouped, and pruned lessons are hidden. Each author's outcome counts are capped at
-/// <see cref="MaxCountPerAuthor"/> per lesson and weighted by trust. Peers with the same records and weights build the same playbook.
+/// One peer's view of the lessons (bullets) learned for a task type. Lessons come from comparing stored runs and from analyzing individual runs. Lessons with
+/// the same id are merged, nearly identical lessons are grouped, and pruned lessons are hidden. Each author's ratings of a lesson are capped at
+/// <see cref="MaxCountPerAuthor"/> and weighted by trust. Peers with the same records and trust weights build the same playbook.
 /// </summary>
 internal sealed class Playbook
 {
     /// <summary>The maximum number of bullets in a playbook.</summary>
     public const int MaxBullets = 512;
 
-    /// <summary>The maximum amount that one author can add to any counter of a bullet.</summary>
+    /// <summary>
+    /// The cap on the number of helpful, harmful or neutral ratings that one author contributes to a lesson. Each kind of rating is capped separately.
+    /// </summary>
     public const ulong MaxCountPerAuthor = 10;
 
     private readonly Dictionary<string, EvaluatedBullet> _byId = new(StringComparer.Ordinal);
@@ -38,7 +40,7 @@ internal sealed class Playbook
     /// <summary>All bullets, including hidden bullets, best first.</summary>
     public IReadOnlyList<EvaluatedBullet> All { get; }
 
-    /// <summary>The author weights that were used to build the playbook.</summary>
+    /// <summary>The trust weight of each author at the time when the playbook was built.</summary>
     public AuthorWeights Weights { get; }
 
     /// <summary>The bullets that are shown to callers, best first.</summary>
@@ -103,8 +105,8 @@ internal sealed class Playbook
     public (string Section, string Text)? FindSpelling(string bulletId) => _spellings.TryGetValue(bulletId, out var spelling) ? spelling : null;
 
     /// <summary>
-    /// Returns the lesson with the given id, or null if the id is unknown. If the lesson was grouped with nearly identical lessons, returns the group's
-    /// representative instead.
+    /// Returns the lesson with the given id, or null if the id is unknown. If the lesson was grouped with nearly identical lessons, returns the lesson that
+    /// represents the whole group instead.
     /// </summary>
     public BulletView? Find(string bulletId) => _byId.GetValueOrDefault(bulletId)?.View;
 }

@@ -16,9 +16,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Maintains the playbook of one task type, as a persistent child of <see cref="TaskTypeActor"/>. It receives the stored runs and the lessons that all peers
-/// report, and answers queries from <see cref="PlaybookCuratorState"/>. It also requests a reflection on each local run and prunes ineffective lessons. Local
-/// changes are signed, persisted and published by gossip.
+/// Maintains the playbook of one task type. This actor is a persistent child of <see cref="TaskTypeActor"/>. It keeps the stored runs and all peers' reported
+/// lessons in a <see cref="PlaybookCuratorState"/>, and uses that state to answer queries. It also has each local run analyzed for lessons, and prunes
+/// ineffective lessons. Local changes are signed, persisted and published by gossip.
 /// </summary>
 internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 {
@@ -189,8 +189,8 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Signs, persists and publishes this peer's playbook changes (deltas), then invokes the callback. If the changes come from a reflection on a run, the last
-    /// change also records that this reflection is complete. Changes that have no effect on the local state are not published.
+    /// Signs, persists and publishes this peer's playbook changes (deltas), then invokes the callback. If the changes come from analyzing a run, that run is
+    /// marked as analyzed when the last change is persisted. Changes that have no effect on the local state are not published.
     /// </summary>
     private void PublishDeltas(IReadOnlyList<PlaybookDelta> deltas, Action onCompleted, ByteString? reflected = null)
     {

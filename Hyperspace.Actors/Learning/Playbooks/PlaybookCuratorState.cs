@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 internal sealed class PlaybookCuratorState
 {
     /// <summary>
-    /// The maximum number of local run ids that are remembered to avoid reflecting on a run twice. This far exceeds the number of runs that are redelivered
-    /// after a crash.
+    /// The maximum number of run ids that are remembered so that no local run is analyzed twice. Runs can be delivered again after a crash, but their number is
+    /// far below this limit.
     /// </summary>
     public const int MaxReflectedRunIds = 1_024;
 
@@ -45,10 +45,10 @@ internal sealed class PlaybookCuratorState
     /// <summary>The stored runs, best first.</summary>
     public IReadOnlyList<StoredTrajectory> Runs { get; }
 
-    /// <summary>The outcome counts and pruning decisions that peers have reported for each lesson.</summary>
+    /// <summary>The ratings and pruning decisions that peers have reported for each playbook lesson.</summary>
     public PlaybookState Playbook { get; }
 
-    /// <summary>The signed envelopes of the stored outcome counts and pruning decisions, highest counts first.</summary>
+    /// <summary>The signed envelopes that contain the stored lesson ratings and pruning decisions. Envelopes with the most ratings come first.</summary>
     public IReadOnlyList<SignedEnvelope> Envelopes => field ??= [.. Playbook.Envelopes];
 
     /// <summary>Creates an empty state.</summary>
@@ -65,10 +65,10 @@ internal sealed class PlaybookCuratorState
         return ReferenceEquals(playbook, Playbook) ? this : new PlaybookCuratorState(TaskType, _reflector, Runs, _derived, playbook, _reflectedRunIds);
     }
 
-    /// <summary>Returns true if this peer has recently reflected on the given local run.</summary>
+    /// <summary>Returns true if this peer has recently analyzed the given local run for lessons.</summary>
     public bool HasReflected(ByteString trajectoryId) => _reflectedRunIds.Contains(trajectoryId);
 
-    /// <summary>Records that this peer has reflected on the given local runs. Empty ids are ignored.</summary>
+    /// <summary>Records that this peer has analyzed the given local runs for lessons. Empty ids are ignored.</summary>
     public PlaybookCuratorState WithReflected(params IReadOnlyList<ByteString> trajectoryIds)
     {
         var reflected = _reflectedRunIds.AddRange(trajectoryIds.Where(id => !id.IsEmpty));
@@ -83,8 +83,8 @@ internal sealed class PlaybookCuratorState
     }
 
     /// <summary>
-    /// Builds the playbook with the given author weights. Runs by untrusted authors are used only if there are no other runs. Otherwise an attacker could
-    /// fabricate runs to make a bad tool or parameter look successful.
+    /// Builds the playbook, using the given trust weight for each author. Runs by untrusted authors are used only if there are no other runs. This prevents an
+    /// attacker from fabricating runs to make a bad tool or parameter look successful.
     /// </summary>
     public Playbook BuildPlaybook(AuthorWeights weights)
     {
@@ -97,11 +97,11 @@ internal sealed class PlaybookCuratorState
         return Playbooks.Playbook.Build(TaskType, derived.Bullets, Playbook, weights);
     }
 
-    /// <summary>Returns the playbook changes that result from a reflection on a run. See <see cref="PlaybookState.Reflect"/>.</summary>
+    /// <summary>Converts the analysis of a run (a reflection) into playbook changes. See <see cref="PlaybookState.Reflect"/>.</summary>
     public IReadOnlyList<PlaybookDelta> Reflect(Reflection reflection, string? trajectoryId, Playbook current) =>
         Playbook.Reflect(TaskType, reflection, trajectoryId, current);
 
-    /// <summary>Creates a snapshot of all reflection data in canonical order. Equal states serialize to identical bytes.</summary>
+    /// <summary>Creates a snapshot of all data that came from analyzing runs. The data is sorted, so equal states serialize to identical bytes.</summary>
     public TaskTypeSnapshot ToSnapshot()
     {
         var snapshot = new TaskTypeSnapshot();

@@ -3,16 +3,19 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>In-process messages between a task type's entity, its playbook actor and its reflector.</summary>
+/// <summary>
+/// The in-process messages exchanged by three actors: the task type's entity, the actor that maintains its playbook, and the actor that analyzes its runs.
+/// </summary>
 internal static class PlaybookMessages
 {
     /// <summary>
-    /// A message that notifies the playbook actor that a local run was recorded, and lists the lessons that the run was given. The actor reflects on the run
-    /// only once, even if this message is repeated. After persisting the reflection, it sends <see cref="TrajectoryMessages.LocalRunReflected"/> to its parent.
+    /// A message that notifies the playbook actor that a local run was recorded. The message lists the lessons that the agent was given for the run. The actor
+    /// analyzes the run only once, even if this message is repeated. After persisting the result, the actor sends
+    /// <see cref="TrajectoryMessages.LocalRunReflected"/> to its parent.
     /// </summary>
     public sealed record RunFinished(StoredTrajectory Run, IReadOnlyList<string> BulletIds);
 
-    /// <summary>Instructs the playbook actor to prune ineffective bullets.</summary>
+    /// <summary>A message that tells the playbook actor to remove ineffective lessons.</summary>
     public sealed class Prune
     {
         /// <summary>The singleton instance.</summary>

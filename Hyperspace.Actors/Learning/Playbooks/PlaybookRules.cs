@@ -17,8 +17,8 @@ public static partial class PlaybookRules
     public const int MaxInsights = 16;
 
     /// <summary>
-    /// The maximum number of lessons in one playbook update. The same limit applies separately to pruning records. The limit is small because the whole signed
-    /// update must be stored while any record in it is still needed.
+    /// The maximum number of lessons in one playbook update. The same limit applies separately to the update's records of pruned lessons. The limit is small
+    /// because an update is signed as a whole, and must be stored as long as any part of it is needed.
     /// </summary>
     public const int MaxBulletsPerDelta = 4;
 
@@ -28,7 +28,10 @@ public static partial class PlaybookRules
     /// <summary>The maximum number of sources that a bullet lists.</summary>
     public const int MaxSources = 16;
 
-    /// <summary>The maximum number of authors whose outcome counts are listed individually in a pruning record (tombstone).</summary>
+    /// <summary>
+    /// The maximum number of authors that are listed individually in the record of a pruned lesson (a tombstone). The record stores each listed author's
+    /// ratings of the lesson.
+    /// </summary>
     public const int MaxAuthorsSeen = 24;
 
     /// <summary>The maximum size of a signed playbook update, in bytes.</summary>
@@ -41,8 +44,8 @@ public static partial class PlaybookRules
     private const int MaxPeerIdLength = 64;
 
     /// <summary>
-    /// Computes a bullet's id, which is the same on every peer. The id is a hash of the task type, the section and the text, ignoring case, spacing and final
-    /// punctuation.
+    /// Computes the id of a playbook lesson, which is the same on every peer. The id is a hash of the task type, the section and the text. Case, spacing and
+    /// final punctuation are ignored.
     /// </summary>
     public static string ComputeBulletId(string taskType, string section, string text)
     {
@@ -59,7 +62,7 @@ public static partial class PlaybookRules
         return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, BulletIdLength / 2);
     }
 
-    /// <summary>Returns true if the string has the format of a bullet id.</summary>
+    /// <summary>Returns true if the string has the format of a playbook lesson's id.</summary>
     public static bool IsBulletId(string? text) => text is { Length: BulletIdLength } && text.All(char.IsAsciiHexDigitLower);
 
     /// <summary>
@@ -98,7 +101,7 @@ public static partial class PlaybookRules
         return Redaction.Apply(string.Join(' ', line.ToString().Split(' ', StringSplitOptions.RemoveEmptyEntries)));
     }
 
-    /// <summary>Validates a delta. Returns a refusal, or null if the delta is valid.</summary>
+    /// <summary>Validates a playbook update. Returns a refusal, or null if the update is valid.</summary>
     public static Refusal? Validate(PlaybookDelta delta)
     {
         if (!TrajectoryRules.IsTaskType(delta.TaskType))
@@ -167,8 +170,8 @@ public static partial class PlaybookRules
             );
 
     /// <summary>
-    /// Returns true for characters that render as blank although their Unicode category is normally visible. These are the blank Braille pattern and the
-    /// letters and marks listed as Default_Ignorable_Code_Point in Unicode's DerivedCoreProperties.txt.
+    /// Returns true for characters that render as blank even though they belong to a Unicode category of visible characters. One such character is the blank
+    /// Braille pattern. The others are the letters and marks listed as Default_Ignorable_Code_Point in Unicode's DerivedCoreProperties.txt.
     /// </summary>
     private static bool IsBlankCodePoint(int codePoint) =>
         codePoint

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The limits on the number of records stored for a task type's playbook. There is one record per author and bullet.</summary>
+/// <summary>The limits on the number of records stored for a task type's playbook. Each record holds one author's ratings of one lesson.</summary>
 /// <param name="MaxLocal">The maximum number of this peer's counters. <see cref="LocalInsightEviction"/> selects the counters to evict.</param>
 /// <param name="MaxRemote">The maximum number of counters of all other authors combined.</param>
 /// <param name="MaxLocalTombstones">
@@ -16,15 +16,15 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// <param name="MaxPerAuthor">The maximum number of counters, and of tombstones, of any single other author.</param>
 internal sealed record PlaybookLimits(int MaxLocal, int MaxRemote, int MaxLocalTombstones = 4_096, int MaxRemoteTombstones = 2_048, int MaxPerAuthor = 512)
 {
-    /// <summary>The default limits: 512 local counters and 2,048 counters of other authors. The limit per other author equals the local limit.</summary>
+    /// <summary>The default limits: 512 records for this peer, 512 for each other author, and 2,048 for all other authors combined.</summary>
     public static PlaybookLimits Default { get; } = new(512, 2_048);
 }
 
 /// <summary>
-/// A CRDT that holds all peers' ratings of the playbook lessons (bullets) for one task type. For each author and lesson, it stores the latest signed outcome
-/// counts and the latest pruning record (tombstone). Both only grow, so the state is the same despite reordering, duplicates or network partitions. Lessons
-/// generated from stored runs are not kept here; <see cref="IReflector"/> computes them. The <see cref="Playbook"/> class reads this state and never modifies
-/// it.
+/// A CRDT that holds all peers' ratings of the playbook lessons (bullets) for one task type. For each author and lesson, it stores the latest signed rating
+/// counts and the latest pruning record (tombstone). The counts in both only grow, so reordering, duplicates and network partitions do not affect the state.
+/// Lessons that are generated from stored runs are not kept here; <see cref="IReflector"/> computes them. The <see cref="Playbook"/> class reads this state and
+/// never modifies it.
 /// </summary>
 internal sealed class PlaybookState
 {
@@ -54,7 +54,7 @@ internal sealed class PlaybookState
     /// <summary>All authors' outcome counts, highest first.</summary>
     public IReadOnlyList<InsightRecord> Records => field ??= [.. _local.Records.Concat(_remote.Records).Order(InsightRecord.MostEvidenceFirst)];
 
-    /// <summary>All records of pruned lessons, starting with those that are based on the most outcomes.</summary>
+    /// <summary>All records of decisions to prune a playbook lesson. Decisions that were based on the most ratings come first.</summary>
     public IReadOnlyList<TombstoneRecord> Tombstones =>
         field ??= [.. _localTombstones.Records.Concat(_remoteTombstones.Records).Order(TombstoneRecord.MostCoveredFirst)];
 
@@ -75,7 +75,7 @@ internal sealed class PlaybookState
             AuthorPool<TombstoneRecord>.Empty(limits.MaxRemoteTombstones, limits.MaxPerAuthor, TombstoneRecord.MostCoveredFirst)
         );
 
-    /// <summary>Returns this peer's counters for a bullet, or null if there are none.</summary>
+    /// <summary>Returns this peer's rating counts for a playbook lesson, or null if there are none.</summary>
     public InsightRecord? FindLocalRecord(string bulletId) => _local.Find(Self, bulletId);
 
     /// <summary>Merges a verified envelope. Returns the same instance if nothing changes, and also sets a refusal if the envelope is invalid.</summary>
@@ -112,9 +112,9 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// Returns the playbook changes that result from a reflection on a run, or an empty list if nothing changes. The changes contain this peer's new totals,
-    /// not increments. A run counts only once per lesson. Ratings are ignored for lessons that were only generated from stored runs, because those lessons are
-    /// scored directly from the runs.
+    /// Converts the analysis of a run (a reflection) into playbook changes. Returns an empty list if nothing changes. The changes contain this peer's new
+    /// rating totals, not increments. A run counts only once per lesson. Lessons that were generated from stored runs and that no peer has reported are not
+    /// rated, because they are scored directly from those runs.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="reflection">The new insights and the tags of existing bullets.</param>
@@ -176,9 +176,9 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// Returns a playbook change that prunes ineffective lessons, or null if nothing changes. Pruning is permanent, so outcomes from authors that are only
-    /// provisionally trusted do not count. This peer never evicts its own pruning records (tombstones). Once it has the maximum number, further ineffective
-    /// lessons are only hidden, based on their outcome counts.
+    /// Returns a playbook change that prunes ineffective lessons, or null if nothing changes. Pruning is permanent, so ratings count only if their authors have
+    /// earned trust. Each pruned lesson needs a pruning record (tombstone), and this peer never evicts its own. Once the limit on these records is reached,
+    /// further ineffective lessons are hidden but not pruned.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="current">The playbook built from this state.</param>

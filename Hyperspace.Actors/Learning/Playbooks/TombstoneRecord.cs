@@ -30,8 +30,8 @@ internal sealed class TombstoneRecord : IBulletRecord
     public SignedEnvelope Envelope { get; }
 
     /// <summary>
-    /// A total order that puts the tombstones that record the most outcomes first. The counts in a tombstone only grow, so an author's newer tombstone for a
-    /// lesson sorts before its older one.
+    /// A comparer for records of pruned lessons (tombstones) that puts those with the highest rating counts first. The counts only grow, so an author's newer
+    /// tombstone for a lesson sorts before the older one.
     /// </summary>
     public static IComparer<TombstoneRecord> MostCoveredFirst { get; } =
         Comparer<TombstoneRecord>.Create(
@@ -45,9 +45,9 @@ internal sealed class TombstoneRecord : IBulletRecord
         );
 
     /// <summary>
-    /// Creates a pruning record (tombstone) that contains the given outcome counts. All counts from <paramref name="previous"/> are carried over, even if the
-    /// original counters have since been evicted. No count ever decreases. The counts of the tombstone's own author, if any, are always listed individually.
-    /// Returns null if nothing changes.
+    /// Creates the record of a pruned lesson (a tombstone) from the lesson's current rating counts. All counts in <paramref name="previous"/> are carried over,
+    /// even if the ratings that they came from have since been evicted. No count ever decreases. If the peer that prunes the lesson has rated it, that peer's
+    /// counts are always listed individually. Returns null if nothing changes.
     /// </summary>
     /// <param name="bulletId">The bullet's id.</param>
     /// <param name="records">The counters of trusted authors to cover. Only evidence beyond these values will count afterward.</param>
@@ -85,12 +85,12 @@ internal sealed class TombstoneRecord : IBulletRecord
     }
 
     /// <summary>
-    /// Returns an author's outcome counts as they were when the lesson was pruned. Authors that the tombstone does not list individually all get the same
-    /// shared counts.
+    /// Returns an author's rating counts as they were when the lesson was pruned. If this record does not list the author, returns the single set of counts
+    /// that stands for all unlisted authors.
     /// </summary>
     public BulletEvidence GetCoveredEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : _unlistedAuthors;
 
-    /// <summary>Returns an author's outcome counts as they were when the lesson was pruned, or null if the tombstone does not list the author.</summary>
+    /// <summary>Returns an author's rating counts as they were when the lesson was pruned, or null if this record does not list the author.</summary>
     public BulletEvidence? FindListedEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : null;
 
     private ulong GetTotalCovered() => _seen.Values.Aggregate(_unlistedAuthors.Total, (sum, seen) => sum + seen.Total);

@@ -61,8 +61,8 @@ internal sealed class ContrastReflector : IReflector
         FairShare.Order(runs, StoredTrajectory.BestFirst, run => run.Author).Take(MaxRuns);
 
     /// <summary>
-    /// Derives a lesson for each tool or provider that the runs used. The lesson recommends the tool or provider if any run succeeded with it. The lesson warns
-    /// against it if every run that used it failed while other runs succeeded.
+    /// Derives a playbook lesson for each tool or provider that the runs used. If any run succeeded with that tool or provider, the lesson recommends it. If
+    /// only runs that used something else succeeded, the lesson warns against it.
     /// </summary>
     private static IEnumerable<DerivedBullet> DeriveChoices(
         string section,
@@ -116,8 +116,8 @@ internal sealed class ContrastReflector : IReflector
     }
 
     /// <summary>
-    /// Describes what all failing calls have in common that no successful call has: either a missing parameter or a particular parameter value. Returns an
-    /// empty string if there is no such condition.
+    /// Describes a condition that holds for all failing calls but for no successful call. The condition is either a missing parameter or a particular parameter
+    /// value. Returns an empty string if there is no such condition.
     /// </summary>
     private static string DescribeFailureCondition(IReadOnlyList<RunToolCall> failing, IReadOnlyList<RunToolCall> succeeding)
     {

@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 internal sealed record FinishedRun(string TaskType, StoredTrajectory Run, IReadOnlyList<BulletView> UsedBullets);
 
 /// <summary>
-/// Analyzes one run to decide whether each playbook lesson (bullet) that it used was helpful, and proposes new lessons. This is the reflector of the ACE paper
-/// (arXiv:2510.04618). For lessons that are derived from all runs together, see <see cref="IReflector"/>.
+/// Analyzes one run to rate the playbook lessons (bullets) that the agent was given, and to propose new lessons. The ACE paper (arXiv:2510.04618) calls this
+/// component the reflector. For lessons that are derived from all runs together, see <see cref="IReflector"/>.
 /// </summary>
 internal interface IRunReflector
 {
@@ -30,7 +30,7 @@ internal sealed class OutcomeReflector : IRunReflector
         : run.IsFailure ? BulletEffect.Harmful
         : BulletEffect.Neutral;
 
-    /// <summary>Tags each bullet that the run used according to the run's outcome.</summary>
+    /// <summary>Rates each playbook lesson that the run used as helpful, harmful or neutral, according to the run's outcome.</summary>
     public static Reflection Reflect(FinishedRun finished) =>
         new([.. finished.UsedBullets.Select(bullet => new BulletTag(bullet.Id, GetEffect(finished.Run)))], []);
 

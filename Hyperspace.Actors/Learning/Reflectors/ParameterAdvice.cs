@@ -14,7 +14,9 @@ public sealed partial record ParameterAdvice(string Tool, string Key, string? Js
     /// <summary>The name of the playbook section that contains parameter advice.</summary>
     public const string Section = "parameters";
 
-    /// <summary>Formats the bullet's text. The text is hashed into the bullet's id, so its wording must be the same on every peer.</summary>
+    /// <summary>
+    /// Formats the advice as the text of a playbook lesson. The lesson's id is a hash of this text, so the wording must be the same on every peer.
+    /// </summary>
     /// <param name="failed">The values that failed, as JSON. A null element stands for omitting the parameter.</param>
     public string ToText(IReadOnlyList<string?> failed)
     {

@@ -8,7 +8,7 @@ internal static class ParameterContrast
     private const int MaxFailedValues = 3;
     private const int MinSamplesForUniqueness = 4;
 
-    /// <summary>A parameter that affected the outcome, with the failures that it explains.</summary>
+    /// <summary>A tool parameter that affected whether calls succeeded, together with the failures that the parameter explains.</summary>
     public sealed record Finding(ParameterAdvice Advice, DerivedBullet Bullet);
 
     /// <summary>Compares the calls of one tool and returns the parameters that affected the outcome.</summary>
@@ -71,7 +71,9 @@ internal static class ParameterContrast
         );
     }
 
-    /// <summary>Groups runs by the value of a parameter. An omitted parameter is represented by the empty string, which is never a valid JSON value.</summary>
+    /// <summary>
+    /// Groups runs by the value of a parameter. Runs that omit the parameter are grouped under the empty string, which cannot collide with any JSON value.
+    /// </summary>
     private static Dictionary<string, HashSet<StoredTrajectory>> GroupRunsByValue(IEnumerable<RunToolCall> calls, string key)
     {
         var runs = new Dictionary<string, HashSet<StoredTrajectory>>(StringComparer.Ordinal);

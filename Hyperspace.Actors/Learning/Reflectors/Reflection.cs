@@ -30,6 +30,6 @@ internal sealed record Reflection(IReadOnlyList<BulletTag> Tags, IReadOnlyList<I
     /// <summary>A reflection with no tags and no insights.</summary>
     public static Reflection Empty { get; } = new([], []);
 
-    /// <summary>Returns true if both reflections have the same tags and insights in the same order.</summary>
+    /// <summary>Returns true if both analyses contain the same lesson ratings and the same new lessons, in the same order.</summary>
     public bool HasSameContent(Reflection other) => Tags.SequenceEqual(other.Tags) && Insights.SequenceEqual(other.Insights);
 }

@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Builds the prompt that asks a model to draw lessons from a run. The run's content is untrusted, so it is embedded as JSON inside a tag. The JSON is escaped
-/// so that it cannot contain the closing tag.
+/// Builds the prompt that asks a model to draw lessons from a run. The run's content is untrusted, so it is embedded as JSON between XML-style tags. The JSON
+/// is escaped so that it cannot contain the closing tag.
 /// </summary>
 internal static class ReflectionPrompt
 {
@@ -17,7 +17,7 @@ internal static class ReflectionPrompt
     /// <summary>The maximum number of characters of each text field in the prompt.</summary>
     public const int MaxTextLength = 1_200;
 
-    /// <summary>The maximum number of bullets in the prompt. The highest-ranked bullets are included, and the model does not rate the rest.</summary>
+    /// <summary>The maximum number of playbook lessons in the prompt. The highest-ranked lessons are included, and the model does not rate the rest.</summary>
     public const int MaxBullets = 32;
 
     /// <summary>The system prompt.</summary>
@@ -70,7 +70,9 @@ internal static class ReflectionPrompt
         return $"<run>{json.ToJsonString(JsonSerializerOptions.Default)}</run>";
     }
 
-    /// <summary>Returns the short label that identifies a bullet in the prompt. Models often make mistakes when they copy the full id.</summary>
+    /// <summary>
+    /// Returns the short label that identifies a playbook lesson in the prompt. The full id is not used, because models often copy it incorrectly.
+    /// </summary>
     public static string GetLabel(int index) => $"b{index + 1}";
 
     private static JsonObject FormatStep(TrajectoryStep step) =>

@@ -4,22 +4,22 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>Parses a model's reflection response with strict validation and size limits.</summary>
+/// <summary>Parses a model's analysis of a run, with strict validation and size limits.</summary>
 internal static class ReflectionResponseParser
 {
     /// <summary>The maximum length of a response in characters.</summary>
     public const int MaxLength = 16 * 1024;
 
-    /// <summary>The maximum number of insights that are accepted from one response.</summary>
+    /// <summary>The maximum number of new playbook lessons that are accepted from one model response.</summary>
     public const int MaxInsights = 4;
 
     private const string CodeFence = "```";
     private static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = 8 };
 
     /// <summary>
-    /// Parses a model's response. Returns null and sets a reason if the response does not have the requested format. A lesson that was in the prompt but that
-    /// the model did not rate is neutral. A lesson that was left out of the prompt is rated by the run's outcome. New lessons are dropped if their text is
-    /// invalid or their section does not allow free text.
+    /// Parses a model's analysis of a run. Returns null and sets a reason if the response does not have the requested format. If the model did not rate a
+    /// lesson that was in the prompt, the lesson is rated neutral. Lessons that were left out of the prompt are rated by whether the run succeeded. New lessons
+    /// are dropped if their text is invalid or their section does not allow free text.
     /// </summary>
     public static Reflection? Parse(string response, FinishedRun finished, out string reason)
     {

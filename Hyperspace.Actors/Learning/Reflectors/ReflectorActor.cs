@@ -7,9 +7,9 @@ using Hyperspace.Actors.Models;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Analyzes the finished local runs of one task type and replies with the resulting lessons and ratings. Runs are analyzed one at a time on a background task.
-/// If the analysis fails or the actor stops first, the lessons that a run used are rated by its outcome alone. The same applies to the oldest waiting run when
-/// the queue overflows. Every run therefore produces ratings.
+/// Analyzes the finished local runs of one task type, and replies with new playbook lessons and ratings of existing ones. Runs are analyzed one at a time on a
+/// background task. If a run cannot be analyzed, the lessons that it used are rated only by whether it succeeded. This happens when the analysis fails, when
+/// the actor stops, or when the run is the oldest in an overflowing queue. Every run therefore produces ratings.
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor
 {

@@ -39,8 +39,8 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
     private static string GetErrorCode(TrajectoryStep step) => LeadingCode().Match(step.Error).Groups[1].Value;
 
     /// <summary>
-    /// Extracts the short scalar parameters that do not come from the task's input. Run-specific values, such as sentences, long strings and words from the
-    /// task, reveal nothing about how to call the tool.
+    /// Extracts the parameters of a tool call that look like settings: short scalar values that do not come from the task's input. Sentences, long strings and
+    /// words from the task are skipped, because they reveal nothing about how to call the tool in general.
     /// </summary>
     private static Dictionary<string, string>? ExtractParameters(string input, StoredTrajectory run)
     {

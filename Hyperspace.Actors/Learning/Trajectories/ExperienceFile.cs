@@ -43,7 +43,7 @@ internal static class ExperienceFile
     // The session column was added after its table, so existing files may lack it.
     private const string HasSessionColumnQuery = "SELECT count(*) FROM pragma_table_info('unfinished') WHERE name = 'session'";
 
-    /// <summary>The tables of this file that are mirrored to the peer's PostgreSQL database, if it has one. The list includes every table.</summary>
+    /// <summary>The tables of this SQLite file that are mirrored to PostgreSQL when the peer uses a database. All tables are mirrored.</summary>
     public static SharedStore Shared { get; } =
         new(
             FileName,
@@ -100,8 +100,8 @@ internal static class ExperienceFile
     }
 
     /// <summary>
-    /// Returns the database keys of the task type's authors for which <paramref name="isTrusted"/> returns true. The result is a JSON array for use with
-    /// SQLite's <c>json_each</c>.
+    /// Returns the database keys of the trusted authors that have runs of a task type. <paramref name="isTrusted"/> decides which authors are trusted. The
+    /// result is a JSON array for use with SQLite's <c>json_each</c>.
     /// </summary>
     public static string GetTrustedAuthorsJson(SqliteConnection connection, SqliteTransaction? transaction, long taskType, Func<string, bool>? isTrusted)
     {

@@ -283,8 +283,8 @@ internal sealed class ExperienceStore : IExperienceStore
     }
 
     /// <summary>
-    /// Restores the runs that an older version saved in the peer's database but not in its backup of the SQLite file. The restored runs are post-processed
-    /// again.
+    /// Restores runs that were saved by an older version of this program. That version backed up the SQLite file to the peer's database, and stored runs that
+    /// were missing from the backup as separate records. The restored runs are processed again like newly recorded runs.
     /// </summary>
     private void ReplayLegacyRuns(IReadOnlyList<byte[]> records)
     {

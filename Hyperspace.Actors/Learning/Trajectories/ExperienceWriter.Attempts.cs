@@ -4,8 +4,8 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal sealed partial class ExperienceWriter
 {
     /// <summary>
-    /// Saves the attempt counts for a run's goal. Stored counts with the same number of attempts are overwritten, because that number is reused after an
-    /// attempt is rolled back.
+    /// Saves the number of attempts and successes for a run's goal (its task input). The stored counts are overwritten even if the number of attempts is
+    /// unchanged. This is because the same number can occur twice when an attempt is rolled back.
     /// </summary>
     private void SaveAttempts(long taskType, StoredTrajectory run)
     {
@@ -24,7 +24,7 @@ internal sealed partial class ExperienceWriter
         upsert.ExecuteNonQuery();
     }
 
-    /// <summary>Evicts the counters of all but the most recently attempted goals.</summary>
+    /// <summary>Deletes the attempt counts of the goals (distinct task inputs) that were attempted least recently.</summary>
     private void EvictAttempts(long taskType)
     {
         using var delete = Command(

@@ -22,8 +22,8 @@ internal sealed partial class ExperienceWriter
 
     /// <summary>
     /// Evicts runs to keep a task type within its limits. Every author's best run takes priority over any author's second-best. An author that floods the store
-    /// therefore displaces only its own runs. Half of the capacity is reserved for trusted authors. Unless trust changes, the same runs are kept no matter when
-    /// this method is called.
+    /// therefore displaces only its own runs. Half of the capacity is reserved for trusted authors. As long as trust does not change, the timing of evictions
+    /// does not affect which runs are kept.
     /// </summary>
     private void Evict(long taskType, bool isLocal)
     {
@@ -98,7 +98,9 @@ internal sealed partial class ExperienceWriter
         _evicted = all;
     }
 
-    /// <summary>Enforces the global limit on other peers' runs by reducing the largest task types to a common size.</summary>
+    /// <summary>
+    /// Enforces the limit on the total number of runs from other peers. The task types that have the most runs are all trimmed to the same number of runs.
+    /// </summary>
     private void EnforceGlobalLimit()
     {
         var shares = _usage.Where(share => !share.Key.Own).ToList();
@@ -129,7 +131,7 @@ internal sealed partial class ExperienceWriter
 
     /// <summary>
     /// Deletes authors that have no runs. Anyone can create identities for free, so the authors table would otherwise grow without limit. This method is called
-    /// each time the number of new authors may have reached the maximum number of runs per task type.
+    /// at startup and whenever the number of new authors reaches a threshold. The threshold equals the maximum number of runs per task type.
     /// </summary>
     private void DeleteUnusedAuthors()
     {
@@ -139,7 +141,7 @@ internal sealed partial class ExperienceWriter
         _newAuthors = 0;
     }
 
-    /// <summary>Evicts the full content of large runs from other peers, oldest first. The shortened version of each run is kept.</summary>
+    /// <summary>Evicts the full versions of other peers' large runs, oldest first. The truncated copy of each run is kept.</summary>
     private void EvictBodies()
     {
         if (!_addedBodies)

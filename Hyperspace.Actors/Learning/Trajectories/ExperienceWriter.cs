@@ -6,8 +6,8 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Writes runs to the SQLite store in transactions. The storage limits may be exceeded slightly, so that rows are ranked for eviction once per batch instead of
-/// on every insert. This type is not thread-safe.
+/// Writes runs to the SQLite store in transactions. Eviction happens once per batch instead of on every insert, so the storage limits may be exceeded slightly.
+/// This type is not thread-safe.
 /// </summary>
 internal sealed partial class ExperienceWriter : IDisposable
 {
@@ -135,7 +135,9 @@ internal sealed partial class ExperienceWriter : IDisposable
         return true;
     }
 
-    /// <summary>Adds a local run and marks it as unfinished until its post-processing completes. Returns false if the run already exists.</summary>
+    /// <summary>
+    /// Adds a local run, and marks it as unfinished until its outcome has been processed for learning. Returns false if the run already exists.
+    /// </summary>
     public bool Record(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body)
     {
         if (!Add(taskType, envelope, run, body))
@@ -159,7 +161,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         return true;
     }
 
-    /// <summary>Marks a run's post-processing as complete. Returns false if the run was not marked as unfinished.</summary>
+    /// <summary>Records that a local run's outcome has been fully processed for learning. Returns false if the run was not marked as unfinished.</summary>
     public bool Finish(string taskType, string id)
     {
         using var finish = Command(
@@ -170,7 +172,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         return finish.ExecuteNonQuery() > 0;
     }
 
-    /// <summary>Adds the full content of a large run. Returns false if no stored run refers to that content.</summary>
+    /// <summary>Adds the full version of a large run that is stored in truncated form. Returns false if no stored run refers to that version.</summary>
     public bool AddBody(RunBody body)
     {
         var hash = Convert.FromHexString(body.Hash);

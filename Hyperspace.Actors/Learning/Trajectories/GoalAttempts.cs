@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal readonly record struct Attempts(uint Tries, uint Successes);
 
 /// <summary>
-/// An immutable record of how often this peer has attempted each goal (a distinct task input) of one task type. Only the most recently attempted goals are
-/// tracked. An attempt counts whether its run is stored, evicted, or waiting to be written.
+/// Immutable counts of how often this peer has attempted each goal (a distinct task input) of one task type. Only the most recently attempted goals are
+/// tracked. Every attempt is counted, even if its run has been evicted or has not been written yet.
 /// </summary>
 internal sealed class GoalAttempts
 {
@@ -34,12 +34,12 @@ internal sealed class GoalAttempts
     /// <summary>The approximate memory usage in bytes.</summary>
     public long EstimatedBytes => (long)_goals.Count * BytesPerGoal;
 
-    /// <summary>Returns the attempt counts for a goal, or null if the goal is not tracked.</summary>
+    /// <summary>Returns the number of attempts and successes for a goal (a distinct task input), or null if the goal is not tracked.</summary>
     public Attempts? Find(string goal) => _goals.TryGetValue(goal, out var found) ? found.Attempts : null;
 
     /// <summary>
-    /// Sets the attempt counts for a goal. When the number of goals exceeds the limit by more than one sixteenth, the least recently attempted goals are
-    /// evicted.
+    /// Sets the number of attempts and successes for a goal (a distinct task input). The least recently attempted goals are evicted once the number of goals is
+    /// more than 1/16 above the limit.
     /// </summary>
     public GoalAttempts With(string goal, Attempts attempts)
     {

@@ -27,24 +27,24 @@ internal enum RunWriteResult
 internal sealed record RunBody(string Hash, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
-/// The session id and context id that link a local run to the lessons and examples that it was given. The ids are not published, because callers choose them
-/// and other peers do not need them.
+/// The session id and context id of a local run. They identify the playbook lessons and examples that the agent was given for the run. The ids are not
+/// published, because callers choose them and other peers do not need them.
 /// </summary>
 /// <param name="ContextId">The id of the context that the run was recorded with, or null if there is none.</param>
 /// <param name="SessionId">The id of the run's session, or null if there is none.</param>
 internal sealed record RunOrigin(string? ContextId, SessionId? SessionId);
 
 /// <summary>
-/// A local run that is stored but not yet fully processed. Processing counts the run's outcome for the lessons and examples that it was given. It also reports
-/// the results of the run's tool calls, which are used to rank tools.
+/// A local run that is stored but not yet fully processed. Processing has two steps. First, the run's success or failure is attributed to the lessons and
+/// examples that the agent was given. Second, the results of the run's tool calls are reported for use in ranking tools.
 /// </summary>
 /// <param name="Envelope">The signed run.</param>
 /// <param name="Origin">The context and session that the run was recorded with.</param>
 internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
 
 /// <summary>
-/// The ids of a task type's runs, for syncing with neighbors. The ids that this peer offers are kept separate from the ids that it already knows, which include
-/// evicted runs. Otherwise a peer would fetch the runs that it had evicted again and again.
+/// The ids of a task type's runs, for syncing with neighbors. One set contains the runs that this peer can offer. The other contains all runs that this peer
+/// knows, including evicted ones. Without the second set, evicted runs would be fetched again in every sync.
 /// </summary>
 /// <param name="Advertised">
 /// The ids that are advertised to neighbors: all stored runs of other authors, and this peer's best runs up to the per-author limit.
@@ -66,28 +66,33 @@ internal interface IExperienceStore : IAsyncDisposable
     Task<RunWriteResult> AddAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body = null);
 
     /// <summary>
-    /// Stores a newly recorded local run and marks it as awaiting post-processing. The mark is persisted, so it survives a crash. <see cref="FinishAsync"/>
-    /// removes it.
+    /// Stores a newly recorded local run and marks it as unfinished, meaning that its outcome has yet to be processed for learning. The mark is persisted, so
+    /// it survives a crash. <see cref="FinishAsync"/> removes the mark.
     /// </summary>
     Task<RunWriteResult> RecordAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body);
 
     /// <summary>
-    /// Marks a recorded run's post-processing as complete. Returns <see cref="RunWriteResult.AlreadyExists"/> if the run was already finished.
+    /// Records that a local run's outcome has been fully processed for learning. Returns <see cref="RunWriteResult.AlreadyExists"/> if this was already
+    /// recorded.
     /// </summary>
     Task<RunWriteResult> FinishAsync(string taskType, string id);
 
-    /// <summary>Returns the runs of a task type that are still awaiting post-processing, oldest first. These runs are never evicted.</summary>
+    /// <summary>
+    /// Returns the local runs of a task type whose outcomes have not yet been fully processed for learning, oldest first. These runs are never evicted.
+    /// </summary>
     Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType);
 
-    /// <summary>Returns the task types that have runs awaiting post-processing.</summary>
+    /// <summary>Returns the task types that have local runs whose outcomes have not yet been fully processed for learning.</summary>
     Task<IReadOnlyList<string>> GetUnfinishedTaskTypesAsync();
 
-    /// <summary>Returns this peer's attempt counts for the most recently attempted goals of a task type.</summary>
+    /// <summary>
+    /// Returns how often this peer has attempted each goal (a distinct task input) of a task type. Only the most recently attempted goals are included.
+    /// </summary>
     Task<GoalAttempts> GetAttemptsAsync(string taskType);
 
     /// <summary>
-    /// Loads the signed runs that a task type keeps in memory, in any order. The result includes every run that a <see cref="TrajectoryState"/> would keep if
-    /// it were given all stored runs, and possibly more.
+    /// Loads the signed runs of a task type that should be held in memory, in any order. The result may contain extra runs. It always contains every run that
+    /// <see cref="TrajectoryState"/> would select from the whole store.
     /// </summary>
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
@@ -100,7 +105,7 @@ internal interface IExperienceStore : IAsyncDisposable
     /// </summary>
     Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes);
 
-    /// <summary>Stores the full content of a large run. Returns false if no stored run refers to that content.</summary>
+    /// <summary>Stores the full version of a large run that is stored in truncated form. Returns false if no stored run refers to that version.</summary>
     Task<bool> AddBodyAsync(RunBody body);
 
     /// <summary>Returns the full content of a large run by its hash, or null if the content is not stored.</summary>

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>Splits the input text of a run into words. The words are used to search for runs and to group runs that were given the same task.</summary>
 internal static class InputTerms
 {
-    /// <summary>The maximum number of distinct terms that are extracted from a string.</summary>
+    /// <summary>The maximum number of distinct words that are extracted from a string.</summary>
     public const int MaxTerms = 64;
 
     private const int MaxTermLength = 32;
@@ -51,7 +51,9 @@ internal static class InputTerms
         StringComparer.Ordinal
     );
 
-    /// <summary>Returns the first <see cref="MaxTerms"/> distinct words of a string, excluding stop words, in lowercase and sorted in ordinal order.</summary>
+    /// <summary>
+    /// Returns the first <see cref="MaxTerms"/> distinct words of a string, ignoring stop words. The words are lowercased and sorted in ordinal order.
+    /// </summary>
     public static IReadOnlyList<string> Extract(string? text)
     {
         var found = new SortedSet<string>(StringComparer.Ordinal);
@@ -75,7 +77,7 @@ internal static class InputTerms
         return [.. found.Take(MaxTerms)];
     }
 
-    /// <summary>Returns the hashes of the terms in ascending order. Runs that are held in memory store these hashes instead of the terms.</summary>
+    /// <summary>Returns the hashes of the given words, in ascending order. Runs that are held in memory store these hashes instead of the words.</summary>
     public static uint[] ComputeHashes(IReadOnlyList<string> terms)
     {
         uint[] hashes = [.. terms.Select(Fnv1a.Hash)];
@@ -84,7 +86,8 @@ internal static class InputTerms
     }
 
     /// <summary>
-    /// Computes the key that identifies a run's goal from the words of its input. Inputs that differ only in word order, case or punctuation get the same key.
+    /// Computes a key from the words of a run's input, so that runs that were given the same task can be grouped. Inputs that differ only in word order, case
+    /// or punctuation get the same key.
     /// </summary>
     public static string ComputeGoal(IReadOnlyList<string> terms) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', terms))), 0, 8);

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Reads local runs in a legacy format. Older versions kept a copy of the SQLite file in the peer's database, and stored these runs as separate records next to
-/// that copy.
+/// Reads local runs that were saved by older versions of this program. Those versions kept a copy of the SQLite file in the peer's database, and stored some
+/// runs there as separate records.
 /// </summary>
 internal static class LegacyRunRecords
 {

@@ -61,8 +61,9 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     }
 
     /// <summary>
-    /// Returns how often the author has attempted the run's goal and how often it succeeded, including this run. Both counts are 0 if the run repairs a failed
-    /// run, because a repair is not a new attempt. If no counters exist for the goal, the earlier counts are read from the author's stored runs.
+    /// Returns how often the author has attempted this run's task input and how often it succeeded, including this run. Both counts are 0 if the run is a
+    /// corrected version of a failed run, because a correction is not a new attempt. If the input's counts are not tracked, the earlier counts are read from
+    /// the author's stored runs.
     /// </summary>
     private static (uint Tries, uint Successes) CountAttempts(Trajectory run, GoalAttempts attempts, IEnumerable<StoredTrajectory> storedRuns, string author)
     {

@@ -24,7 +24,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IEx
     /// <summary>The timeout for a request to one peer.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The time for which a peer is skipped after it returns an invalid body.</summary>
+    /// <summary>The time for which no full runs are requested from a peer after that peer has returned an invalid one.</summary>
     public static readonly TimeSpan BlockDuration = TimeSpan.FromMinutes(10);
 
     private readonly ConcurrentDictionary<PeerId, DateTimeOffset> _blockedUntil = new();

@@ -2,12 +2,16 @@ using Hyperspace.Actors.Reputation;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Converts runs to claims, so that authors can be compared. A claim states that a sequence of steps succeeds or fails for a goal.</summary>
+/// <summary>
+/// Converts runs to claims, so that the results of different authors can be compared. A claim states that a sequence of steps succeeds or fails for a given
+/// task input.
+/// </summary>
 internal static class RunClaims
 {
     /// <summary>
-    /// Returns the claims about goals that <paramref name="self"/> has attempted. A run produces a claim only if it clearly succeeded or failed. Repairs of
-    /// failed runs are skipped. So are truncated runs, because their steps are incomplete.
+    /// Converts runs to claims that a sequence of steps succeeds or fails for a task input. Only inputs that <paramref name="self"/> has also attempted are
+    /// included. A run produces a claim only if it clearly succeeded or failed. Corrected versions of failed runs are skipped. Truncated runs are also skipped,
+    /// because their steps are incomplete.
     /// </summary>
     public static IEnumerable<Claim> FromRuns(string self, IReadOnlyList<StoredTrajectory> runs)
     {

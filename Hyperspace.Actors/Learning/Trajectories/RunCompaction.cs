@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal static class RunCompaction
 {
-    /// <summary>The maximum size in bytes of a run that is gossiped in full. The resulting envelope is at most 16 KiB.</summary>
+    /// <summary>The maximum size, in bytes, of a run that is gossiped without truncation. With its signed envelope, such a run takes at most 16 KiB.</summary>
     public const int MaxBytes = 15 * 1024;
 
     /// <summary>

@@ -21,8 +21,8 @@ internal enum RunPool
 }
 
 /// <summary>
-/// A validated run that is held in memory. It contains the data for ranking and search, and the serialized run, which is parsed on demand. The signed envelope
-/// stays in <see cref="IExperienceStore"/>.
+/// A validated run that is held in memory. It contains the data needed for ranking and search. It also contains the serialized run, which is parsed on demand.
+/// The signed envelope stays in <see cref="IExperienceStore"/>.
 /// </summary>
 internal sealed class StoredTrajectory
 {
@@ -81,10 +81,10 @@ internal sealed class StoredTrajectory
     /// <summary>The reward, from 0 to 1.</summary>
     public double Reward { get; }
 
-    /// <summary>The number of times that the author had attempted the same goal, including this run, or 0 if unknown.</summary>
+    /// <summary>The number of times that the author had attempted the same task input, including this run. The value is 0 if unknown.</summary>
     public uint Tries { get; }
 
-    /// <summary>The number of the author's attempts at the goal that succeeded.</summary>
+    /// <summary>The number of times that the author had succeeded at the same task input, including this run.</summary>
     public uint Successes { get; }
 
     /// <summary>The SHA-256 hash of the full run as lowercase hex, or null if this run was not truncated.</summary>
@@ -93,10 +93,10 @@ internal sealed class StoredTrajectory
     /// <summary>Whether the run has an input.</summary>
     public bool HasInput { get; }
 
-    /// <summary>Whether the run succeeded. Always false for a run that repairs a failed run.</summary>
+    /// <summary>Whether the run succeeded. Always false for a corrected version of a failed run, which does not count as a separate attempt.</summary>
     public bool IsSuccess => !IsRepair && Reward >= MinSuccessReward;
 
-    /// <summary>Whether the run failed. Always false for a run that repairs another run.</summary>
+    /// <summary>Whether the run failed. Always false for a corrected version of another run, which does not count as a separate attempt.</summary>
     public bool IsFailure => !IsRepair && Reward <= MaxFailureReward;
 
     /// <summary>The pool that the run belongs to.</summary>
@@ -106,16 +106,17 @@ internal sealed class StoredTrajectory
         : RunPool.Runs;
 
     /// <summary>
-    /// Whether the run is a corrected version of a failed run. Such a run does not count as a separate success or failure for its goal (SiriuS,
-    /// arXiv:2502.04780).
+    /// Whether the run is a corrected version of a failed run (SiriuS, arXiv:2502.04780). Such a run does not count as a separate success or failure at the
+    /// task.
     /// </summary>
     public bool IsRepair => Repairs is not null;
 
-    /// <summary>The id of the run that this run repairs, or null if this run is not a repair.</summary>
+    /// <summary>The id of the failed run that this run is a corrected version of, or null if this run is not a correction.</summary>
     public string? Repairs { get; }
 
     /// <summary>
-    /// Whether the run repairs a failed run and was verified to succeed. Unverified repairs are ignored, regardless of the reward that they claim.
+    /// Whether the run is a corrected version of a failed run and was verified to succeed. Unverified corrections are ignored, regardless of the reward that
+    /// they claim.
     /// </summary>
     public bool IsVerifiedRepair => IsRepair && Reward >= MinSuccessReward;
 

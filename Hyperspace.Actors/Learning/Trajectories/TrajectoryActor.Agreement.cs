@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Reports to the reputation actor how well other authors' stored runs agree with this peer's runs, and how well they predicted them (docs/decisions,
-/// ADR-0023).
+/// Compares other authors' stored runs with this peer's runs, and reports the results to the reputation actor (docs/decisions, ADR-0023). The reports state how
+/// often each author agrees with this peer, and how well the author's earlier runs predicted local results.
 /// </summary>
 internal sealed partial class TrajectoryActor
 {
@@ -29,7 +29,7 @@ internal sealed partial class TrajectoryActor
 
     /// <summary>
     /// Reports how well other authors' earlier runs predicted the result of a new local run. Only earlier runs count, because they cannot have been copied from
-    /// the local run. Does nothing if this peer has already recorded a run with the same goal and steps.
+    /// the local run. Does nothing if this peer has already recorded a run with the same task input and steps.
     /// </summary>
     private void ReportPredictions(StoredTrajectory localRun)
     {

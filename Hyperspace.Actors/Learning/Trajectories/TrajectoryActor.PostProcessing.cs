@@ -6,9 +6,9 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Performs two steps after a local run is recorded. First, the playbook entries and examples that the run was given are credited with its outcome. Second, the
-/// results of its tool calls are reported to the capability matrix. The run is marked as unfinished on disk until both steps are acknowledged, so the work
-/// resumes after a crash. Both steps are idempotent.
+/// Performs two steps after a local run is recorded. First, the run's success or failure is attributed to the playbook lessons and examples that the agent was
+/// given. Second, the results of the run's tool calls are reported to the actor that ranks tools. The run is marked as unfinished on disk until both steps are
+/// acknowledged, so the work resumes after a crash. Both steps are idempotent.
 /// </summary>
 internal sealed partial class TrajectoryActor
 {
@@ -29,7 +29,7 @@ internal sealed partial class TrajectoryActor
         Receive<RunObserved>(observed => OnStepCompleted(observed.RunId, PostProcessingSteps.Observed));
     }
 
-    /// <summary>Resumes the post-processing of runs that was interrupted when the peer last stopped.</summary>
+    /// <summary>Resumes processing the outcomes of local runs, if that work was interrupted when the peer last stopped.</summary>
     private void Resume(IReadOnlyList<UnfinishedRun> unfinished)
     {
         if (unfinished.Count > 0)

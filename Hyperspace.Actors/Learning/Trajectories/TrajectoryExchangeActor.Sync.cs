@@ -7,11 +7,12 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Syncs with neighbors. The next batch is requested only after the current batch is on disk, so a neighbor cannot exhaust this peer's memory.
+/// Syncs a task type's records with neighbors, in batches. The next batch is requested only after the current batch is on disk, so a neighbor cannot exhaust
+/// this peer's memory.
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor
 {
-    /// <summary>The maximum number of envelopes that one sync fetches, not counting runs. The next sync fetches the rest.</summary>
+    /// <summary>The maximum number of signed records, other than runs, that one sync fetches. The next sync fetches the rest.</summary>
     public const int MaxNonRunEnvelopes = 4_096;
 
     // Allows time for the journal write and for activating the task type.
@@ -103,7 +104,8 @@ internal sealed partial class TrajectoryExchangeActor
     }
 
     /// <summary>
-    /// Sends envelopes to the parent, which forwards them to the playbook actor or the context actor. Returns null if the envelopes were not ingested.
+    /// Sends signed records to the parent actor, which forwards them to the child actor that stores them. Returns null if the records were not processed, for
+    /// example because of a timeout.
     /// </summary>
     private static async Task<TrajectoryMessages.Ingested?> IngestAsync(
         IReadOnlyList<SignedEnvelope> envelopes,

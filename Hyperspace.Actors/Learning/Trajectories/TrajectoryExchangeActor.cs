@@ -12,9 +12,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Exchanges a task type's records with other peers through gossip and anti-entropy syncs. A sync starts when this peer first follows the task type, when
-/// another peer connects, and periodically. Only one sync runs at a time. Runs are written directly to the store, so the exchange continues while the task type
-/// is passivated.
+/// Exchanges a task type's records with other peers through gossip and anti-entropy syncs. Syncs run periodically, when the task type is first subscribed to,
+/// and when another peer connects. Only one sync runs at a time. Received runs are written directly to disk, so the exchange continues even while the task type
+/// is not loaded in memory.
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimers
 {
@@ -216,7 +216,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         StartNextSync();
     }
 
-    /// <summary>Replies to a neighbor's sync request, activating the task type first if necessary.</summary>
+    /// <summary>Replies to a neighbor's sync request, first loading the task type into memory if necessary.</summary>
     private void HandleSyncRequest(SetSyncRequest request, IActorRef replyTo)
     {
         if (_sharedEnvelopes.IsKnown && !request.Want.Any(id => _sharedEnvelopes.IsPassivated(Convert.ToHexStringLower(id.Span))))

@@ -9,7 +9,9 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>Converts runs between the API records and the signed protobuf messages.</summary>
 internal static class TrajectoryMapper
 {
-    /// <summary>The maximum total size of the runs in one reply, in bytes. The limit exists because a reply may be sent between processes.</summary>
+    /// <summary>
+    /// The maximum total size of the runs in one reply, in bytes. The limit exists because a reply may have to fit into a message between the peer's processes.
+    /// </summary>
     private const int MaxReplyBytes = 4 * 1024 * 1024;
 
     /// <summary>

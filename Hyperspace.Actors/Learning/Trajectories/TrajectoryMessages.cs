@@ -8,55 +8,71 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>In-process messages between the actors of a task type.</summary>
 internal static class TrajectoryMessages
 {
-    /// <summary>Delivers a verified run, received by gossip from another peer, to the exchange actor.</summary>
+    /// <summary>A message that delivers a verified run to the actor that exchanges records with other peers. The run was received by gossip.</summary>
     public sealed record Ingest(SignedEnvelope Envelope);
 
-    /// <summary>Instructs the exchange actor to buffer envelopes, up to its limit, until the passivated task type is active again.</summary>
+    /// <summary>
+    /// A message that tells the actor that syncs with other peers to buffer signed records until the task type is loaded into memory again. The buffer has a
+    /// size limit.
+    /// </summary>
     public sealed record Defer(ReceivedEnvelopes Received);
 
-    /// <summary>Notifies the exchange actor that this peer now follows the task type. The actor then starts the initial sync.</summary>
+    /// <summary>
+    /// A message that reports that this peer has subscribed to the task type. The actor that syncs with other peers then starts the first sync.
+    /// </summary>
     public sealed record Followed;
 
-    /// <summary>Notifies the exchange actor that a peer has connected. The actor then starts a sync with that peer.</summary>
+    /// <summary>A message that reports that a peer has connected. The receiving actor then starts syncing the task type's records with that peer.</summary>
     public sealed record NeighborConnected(PeerId Peer);
 
     /// <summary>
-    /// Gives the exchange actor the current envelopes to share with neighbors. Runs are not included. This message is sent only while the task type is active.
+    /// A message that contains the signed records, other than runs, that should now be shared with neighbors. It is sent to the actor that syncs with them, and
+    /// only while the task type is loaded in memory.
     /// </summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
 
     /// <summary>
-    /// Instructs the exchange actor to deliver the envelopes that it buffered while the task type was passivated. Sent during activation. The reply is
-    /// <see cref="DeferredDelivered"/>.
+    /// A message that requests the signed records that were buffered while the task type was not loaded in memory. It is sent to the buffering actor when the
+    /// task type is loaded. The reply is <see cref="DeferredDelivered"/>.
     /// </summary>
     public sealed record DeliverDeferred;
 
-    /// <summary>Notifies the parent that all deferred envelopes have been sent.</summary>
+    /// <summary>A reply that confirms the delivery of all signed records that were buffered while the task type was not loaded in memory.</summary>
     public sealed record DeferredDelivered;
 
-    /// <summary>Notifies the exchange actor that a local run was stored, so that the actor discards its cached list of run ids.</summary>
+    /// <summary>A message that reports that a local run was stored. The actor that syncs with other peers then discards its cached list of run ids.</summary>
     public sealed record LocalRunStored;
 
-    /// <summary>Notifies the exchange actor that the task type was passivated.</summary>
+    /// <summary>A message that notifies the actor that syncs with other peers that the task type was unloaded from memory.</summary>
     public sealed record Passivated;
 
-    /// <summary>Delivers a neighbor's set reconciliation request to the exchange actor. The reply is a <see cref="SetSyncReply"/>.</summary>
+    /// <summary>
+    /// A message that delivers a neighbor's request to compare its set of records with this peer's set. The reply is a <see cref="SetSyncReply"/>.
+    /// </summary>
     public sealed record HandleSyncRequest(SetSyncRequest Request);
 
-    /// <summary>Notifies the parent that runs from other peers were written to disk. The parent forwards this message to the trajectory actor.</summary>
+    /// <summary>
+    /// A message that notifies the task type's actor that runs from other peers were written to disk. That actor forwards the message to the child that holds
+    /// runs in memory.
+    /// </summary>
     public sealed record RunsStored(IReadOnlyList<StoredTrajectory> Runs);
 
-    /// <summary>Asks the parent to activate the task type, in order to answer a neighbor's request or to ingest deferred envelopes.</summary>
+    /// <summary>
+    /// A message that asks the task type's actor to load the task type into memory. This is needed to answer a neighbor's request or to process buffered
+    /// records.
+    /// </summary>
     public sealed record ActivationRequested;
 
-    /// <summary>Notifies the parent of the runs that are now held in memory. This message is first sent after the runs have been loaded from disk.</summary>
+    /// <summary>
+    /// A message that notifies the task type's actor of the runs that are now held in memory. It is first sent after the runs have been loaded from disk.
+    /// </summary>
     /// <param name="BestFirst">The runs in the working set, best first.</param>
     /// <param name="EstimatedBytes">The approximate memory usage of the runs in bytes.</param>
     public sealed record WorkingSetChanged(IReadOnlyList<StoredTrajectory> BestFirst, long EstimatedBytes);
 
     /// <summary>
-    /// Notifies the parent that a local run is on disk. The message includes the run's context and session ids. It is redelivered after a crash until
-    /// <see cref="LocalRunReflected"/> is received, so handlers must be idempotent.
+    /// A message that notifies the task type's actor that a local run has been written to disk. The message includes the run's context id and session id. After
+    /// a crash, the message is sent again unless <see cref="LocalRunReflected"/> was already received. Handlers must therefore be idempotent.
     /// </summary>
     public sealed record LocalRunRecorded(StoredTrajectory Run, RunOrigin Origin)
     {
@@ -65,18 +81,20 @@ internal static class TrajectoryMessages
     }
 
     /// <summary>
-    /// Notifies the trajectory actor and the context actor that the playbook has persisted what it learned from a local run. The run then no longer needs to be
-    /// redelivered.
+    /// A message that reports that the playbook has persisted what it learned from a local run. The run then no longer needs to be processed again after a
+    /// crash. The message goes to the actor that holds the runs and the actor that selects lessons and examples.
     /// </summary>
     public sealed record LocalRunReflected(string TrajectoryId);
 
-    /// <summary>Asks the parent to start following the task type, so that its records are exchanged with other peers.</summary>
+    /// <summary>A message that asks the task type's actor to subscribe to the task type, so that its records are exchanged with other peers.</summary>
     public sealed record FollowRequested;
 
     /// <summary>Asks the parent to publish an envelope on the mesh.</summary>
     public sealed record Publish(SignedEnvelope Envelope);
 
-    /// <summary>Delivers envelopes from other peers to the parent. The envelopes all have the same type and are not runs.</summary>
+    /// <summary>
+    /// A message that delivers signed records from other peers to the task type's actor. The records all have the same type and are not runs.
+    /// </summary>
     /// <param name="Envelopes">The verified envelopes. Never empty.</param>
     /// <param name="ReplyTo">
     /// The actor that receives <see cref="Ingested"/> after the envelopes are persisted or deferred, or a refusal. Null if no reply is needed.
@@ -88,15 +106,15 @@ internal static class TrajectoryMessages
     public sealed record Ingested(IReadOnlyList<string> Rejected);
 
     /// <summary>
-    /// Instructs the trajectory actor to rank newly arrived runs. The actor first reports any change to its best runs, and then replies with
-    /// <see cref="Ranked"/>.
+    /// A message that tells the actor that holds a task type's runs to rank the newly arrived ones. The actor first reports any change to the set of best runs,
+    /// and then replies with <see cref="Ranked"/>.
     /// </summary>
     public sealed record Rank;
 
-    /// <summary>Notifies the parent that all runs that arrived earlier have been ranked and reported.</summary>
+    /// <summary>A reply that confirms that all runs received so far have been ranked, and that any change to the best runs has been reported.</summary>
     public sealed record Ranked;
 
-    /// <summary>Instructs the trajectory actor to rank its runs again if trust has changed.</summary>
+    /// <summary>A message that tells the actor that holds a task type's runs to rank them again if the trust in their authors has changed.</summary>
     public sealed class CheckTrust
     {
         /// <summary>The singleton instance.</summary>
@@ -104,11 +122,13 @@ internal static class TrajectoryMessages
     }
 
     /// <summary>
-    /// Instructs the context actor to stop the trajectory actor during passivation. The context actor also forwards runs to the trajectory actor, so those runs
-    /// arrive before the stop.
+    /// A message that stops the actor that holds a task type's runs, when the task type is unloaded. The message is sent through the actor that selects lessons
+    /// and examples, because some runs take the same route. This ensures that those runs arrive before the actor stops.
     /// </summary>
     public sealed record StopRuns;
 
-    /// <summary>Notifies the parent that all scheduled syncs have finished and that the fetched records have been forwarded.</summary>
+    /// <summary>
+    /// A message that notifies the task type's actor that all scheduled syncs have finished and that the fetched records have been forwarded.
+    /// </summary>
     public sealed record CaughtUp;
 }

@@ -45,8 +45,8 @@ internal static class TrajectoryRedaction
     }
 
     /// <summary>
-    /// Removes the input, the output and the tool's provider from a private step. The success flag and the error code are kept. The tool name is also kept,
-    /// because it is the same on every peer.
+    /// Redacts a step of a run that is marked as private. The step's input, output and tool provider are removed. The success flag and the error code are kept.
+    /// The tool name is also kept, because it is the same on every peer.
     /// </summary>
     private static void RedactPrivateStep(TrajectoryStep step)
     {

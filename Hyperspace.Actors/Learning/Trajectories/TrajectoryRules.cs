@@ -12,7 +12,7 @@ public static class TrajectoryRules
     /// <summary>The maximum number of steps in a run.</summary>
     public const int MaxSteps = 256;
 
-    /// <summary>The maximum number of attempts that an author can report for a goal.</summary>
+    /// <summary>The maximum number of attempts that an author can report for the same task input.</summary>
     public const int MaxTries = 1_000_000;
 
     /// <summary>The maximum length of a text field, in UTF-8 bytes.</summary>
@@ -27,7 +27,10 @@ public static class TrajectoryRules
     /// <summary>The maximum size of a run's envelope in bytes.</summary>
     public const int MaxEnvelopeBytes = 256 * 1024;
 
-    /// <summary>The maximum size in bytes of a run's envelope from another peer. Authors truncate larger runs (see <see cref="RunCompaction"/>).</summary>
+    /// <summary>
+    /// The maximum size, in bytes, of a signed run that is accepted from another peer. Authors truncate larger runs before sharing them (see
+    /// <see cref="RunCompaction"/>).
+    /// </summary>
     public const int MaxSharedEnvelopeBytes = 16 * 1024;
 
     /// <summary>The maximum duration of a step.</summary>

@@ -18,27 +18,37 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="MaxSmallEnvelopeBytes">The maximum size in bytes of an envelope that counts as small.</param>
 internal sealed record TrajectoryLimits(int MaxRuns, int MaxFailures, int MaxLargeRuns, int MaxLargeFailures, int MaxSmallEnvelopeBytes)
 {
-    /// <summary>The maximum number of runs that one author can have for the same goal, in each category of runs.</summary>
+    /// <summary>
+    /// The maximum number of runs that are held in memory for one author and one task input. The limit applies separately to each category of runs, such as
+    /// failed runs.
+    /// </summary>
     public int MaxPerGoal { get; init; } = 16;
 
-    /// <summary>The maximum number of repair runs (corrected versions of failed runs) whose envelopes count as small.</summary>
+    /// <summary>
+    /// The maximum number of small repair runs that are held in memory. A repair run is a corrected version of a failed run. A run counts as small or large
+    /// according to the size of its signed envelope.
+    /// </summary>
     public int MaxRepairs { get; init; } = 128;
 
-    /// <summary>The equivalent of <see cref="MaxRepairs"/> for large envelopes.</summary>
+    /// <summary>
+    /// The maximum number of large repair runs (corrected versions of failed runs) that are held in memory. For small repair runs, see
+    /// <see cref="MaxRepairs"/>.
+    /// </summary>
     public int MaxLargeRepairs { get; init; } = 16;
 
     /// <summary>
-    /// The default limits: 2,256 runs and at most 54 MiB. These limits apply separately to untrusted authors, to trusted authors and to this peer.
+    /// The default limits, which allow 2,256 runs and at most 54 MiB. The limits apply separately to local runs, runs by trusted authors and runs by untrusted
+    /// authors.
     /// </summary>
     public static TrajectoryLimits Default { get; } = new(1_536, 512, 48, 16, 16 * 1024);
 }
 
 /// <summary>
-/// The runs of one task type that are held in memory (the working set). The same runs are retained regardless of the order in which they arrive or how often.
-/// Runs are divided into pools, each with its own size limit. Space in a pool is shared fairly among authors, and each author's share is divided among that
-/// author's goals. Within a goal, space is shared among the distinct sequences of steps (<see cref="StoredTrajectory.Shape"/>). Each author is also limited to
-/// a few runs per goal. Local runs and trusted authors' runs have their own pools, so an attacker cannot displace them by creating many identities. Runs that
-/// repair failed runs also have their own pools.
+/// The runs of one task type that are held in memory (the working set). The same runs are retained regardless of arrival order or duplicates. Runs are divided
+/// into pools, each with its own size limit. Local runs and trusted authors' runs have their own pools, so an attacker cannot displace them by creating many
+/// identities. Corrected versions of failed runs also have their own pools. The space in a pool is shared fairly at three levels. It is divided first among
+/// authors, then among each author's task inputs, and then among distinct sequences of steps (<see cref="StoredTrajectory.Shape"/>). Each author is also
+/// limited to a few runs per task input.
 /// </summary>
 internal sealed class TrajectoryState
 {
@@ -75,7 +85,7 @@ internal sealed class TrajectoryState
     /// <summary>The approximate memory usage of the runs in bytes.</summary>
     public long EstimatedBytes => _pools.Values.Sum(pool => pool.Values.Sum(run => (long)run.EstimatedBytes));
 
-    /// <summary>Whether any category of other peers' runs has reached its limit. If true, runs may have been evicted.</summary>
+    /// <summary>Whether the runs from other peers have reached one of their size limits. If true, some runs may have been evicted from memory.</summary>
     public bool IsFull => _pools.Any(pool => pool.Key.Trust != AuthorTrust.Local && pool.Value.Count >= GetCapacity(pool.Key));
 
     /// <summary>Creates an empty working set.</summary>
@@ -87,7 +97,7 @@ internal sealed class TrajectoryState
     public static TrajectoryState Empty(string self, TrajectoryLimits limits, Func<string, bool>? isTrusted = null) =>
         new(self, limits, isTrusted ?? (_ => false), ImmutableDictionary<Pool, ImmutableDictionary<string, StoredTrajectory>>.Empty);
 
-    /// <summary>Returns the run with the given id, or null if it is not in the working set.</summary>
+    /// <summary>Returns the run with the given id, or null if that run is not held in memory.</summary>
     public StoredTrajectory? Find(string id) => _pools.Values.Select(pool => pool.GetValueOrDefault(id)).FirstOrDefault(run => run is not null);
 
     /// <summary>

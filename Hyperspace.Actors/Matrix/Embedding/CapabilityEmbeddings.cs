@@ -26,7 +26,7 @@ internal sealed class CapabilityEmbeddings
         index.Removed += _queue.Remove;
     }
 
-    /// <summary>The delay before the next batch. The delay is zero unless the last batch failed.</summary>
+    /// <summary>The delay before the next batch of capabilities is sent to the embedding model. The delay is zero unless the last batch failed.</summary>
     public TimeSpan Backoff => _queue.Backoff;
 
     /// <summary>

@@ -125,7 +125,9 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _work = null;
     }
 
-    /// <summary>Embeds a query. The matrix actor receives the result as <see cref="QueryEmbedded"/>.</summary>
+    /// <summary>
+    /// A message that requests the embedding of a search query. The result is sent to the actor that searches capabilities, as <see cref="QueryEmbedded"/>.
+    /// </summary>
     /// <param name="Query">The query text.</param>
     /// <param name="Request">The request that is waiting for the vector. The request is returned with the result.</param>
     /// <param name="ReplyTo">The sender of the request.</param>
@@ -134,14 +136,14 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
     /// <summary>The result of embedding a query. The vector is null if embedding failed.</summary>
     public sealed record QueryEmbedded(string Query, float[]? Vector, object Request, IActorRef ReplyTo);
 
-    /// <summary>Signals that some capabilities may not have a vector yet.</summary>
+    /// <summary>A message that reports that some capabilities may not have an embedding vector yet.</summary>
     public sealed class CapabilitiesChanged
     {
         /// <summary>The singleton instance.</summary>
         public static CapabilitiesChanged Instance { get; } = new();
     }
 
-    /// <summary>Requests the next batch from the matrix actor. The reply is <see cref="Batch"/>.</summary>
+    /// <summary>A message that requests the next batch of capabilities to embed. The reply is <see cref="Batch"/>.</summary>
     public sealed class GetBatch
     {
         /// <summary>The singleton instance.</summary>
@@ -153,7 +155,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
     /// <param name="Progress">The number of capabilities that have a vector, and the total number of capabilities.</param>
     public sealed record Batch(IReadOnlyList<Capability> Capabilities, (int Done, int Total) Progress);
 
-    /// <summary>Delivers the vectors of a batch to the matrix actor. The reply is <see cref="BatchStored"/>.</summary>
+    /// <summary>A message that delivers a batch of embedding vectors to the actor that stores them. The reply is <see cref="BatchStored"/>.</summary>
     /// <param name="Capabilities">The capabilities in the batch.</param>
     /// <param name="Vectors">The vectors in batch order. An entry is missing or null if embedding failed for that capability.</param>
     /// <param name="Failure">The reason why the model call failed, or null if it succeeded.</param>

@@ -63,6 +63,6 @@ internal sealed class EmbeddingQueue
         }
     }
 
-    /// <summary>Clears the failure count of a capability that was removed or changed.</summary>
+    /// <summary>Clears the count of failed embedding attempts for a capability that was removed or changed.</summary>
     public void Remove(string id) => _failures.Remove(id);
 }

@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// One author's success and failure counts for each capability. Counts are proven if they arrived as a signed total (a delta). Newer individual votes are added
-/// provisionally. When there are too many capabilities, unproven entries are evicted first, and then the highest ids in ordinal order. The proven counts
-/// therefore depend only on the deltas, regardless of the order in which deltas and votes arrive.
+/// One author's success and failure counts for each capability. Counts are called proven if the author published them as a signed total (a delta). Individual
+/// results (votes) that arrive after that total are added provisionally. When there are too many capabilities, those without proven counts are evicted first,
+/// followed by those with the highest ids in ordinal order. The proven counts are therefore the same regardless of the order in which deltas and votes arrive.
 /// </summary>
 internal sealed class AuthorSums
 {
@@ -14,20 +14,24 @@ internal sealed class AuthorSums
     // The proven sums of capabilities that have newer votes. For other proven capabilities, the proven sums equal the current sums.
     private readonly Dictionary<string, OutcomeSums> _provenBehindVotes = new(StringComparer.Ordinal);
 
-    /// <summary>The current counts, ordered by capability id. They include votes that the author has not yet confirmed in a signed total.</summary>
+    /// <summary>
+    /// The current success and failure counts, ordered by capability id. They include individually reported results that are not yet part of a total that the
+    /// author has signed.
+    /// </summary>
     public IReadOnlyDictionary<string, OutcomeSums> Sums => _sums;
 
     /// <summary>The total number of outcomes in the sums.</summary>
     public ulong Outcomes { get; private set; }
 
-    /// <summary>The total size of the sums, in the units of <see cref="OutcomeSums.Size"/>.</summary>
+    /// <summary>The approximate memory used by the author's counts, in the units of <see cref="OutcomeSums.Size"/>.</summary>
     public long Size { get; private set; }
 
-    /// <summary>Returns the sums for a capability, or empty sums if there are none.</summary>
+    /// <summary>Returns the author's success and failure counts for a capability, or empty counts if there are none.</summary>
     public OutcomeSums Find(string capability) => _sums.GetValueOrDefault(capability, OutcomeSums.Empty);
 
     /// <summary>
-    /// Returns a capability's counts from the author's latest signed total, without newer votes. Returns empty counts if there is no signed total.
+    /// Returns the latest success and failure totals that the author signed for a capability. Results that were reported individually since then are not
+    /// included. Returns empty counts if the author has signed no totals.
     /// </summary>
     public OutcomeSums GetProven(string capability) =>
         !_proven.Contains(capability) ? OutcomeSums.Empty : _provenBehindVotes.GetValueOrDefault(capability) ?? _sums[capability];
@@ -36,18 +40,24 @@ internal sealed class AuthorSums
     public bool IsFull => _sums.Count >= MatrixModel.MaxCapabilities;
 
     /// <summary>
-    /// The capability to evict next. Capabilities known only from individual votes go before those with a signed total. Within each group, the highest id goes
-    /// first.
+    /// The capability to evict next. Capabilities for which the author has not yet signed any totals are evicted first. Among equal candidates, the one with
+    /// the highest id is chosen.
     /// </summary>
     public string? EvictionCandidate => _unproven.Max ?? _proven.Max;
 
     /// <summary>The highest of all capability ids, in ordinal order.</summary>
     public string? HighestId => string.CompareOrdinal(_unproven.Max, _proven.Max) > 0 ? _unproven.Max : _proven.Max;
 
-    /// <summary>Returns whether a new capability with signed counts should replace the <see cref="EvictionCandidate"/>.</summary>
+    /// <summary>
+    /// Returns whether the author's signed counts for a new capability take priority over the entry that would be evicted to make room
+    /// (<see cref="EvictionCandidate"/>).
+    /// </summary>
     public bool Displaces(string capability) => _unproven.Count > 0 || string.CompareOrdinal(capability, _proven.Max) < 0;
 
-    /// <summary>Sets a capability's current counts and the part of them that a signed total proves. Returns the previous counts.</summary>
+    /// <summary>
+    /// Sets a capability's current success and failure counts. Also sets the portion of those counts that the author has confirmed in a signed total. Returns
+    /// the previous counts.
+    /// </summary>
     /// <param name="capability">The capability id.</param>
     /// <param name="sums">The current sums. Empty sums remove the capability.</param>
     /// <param name="proven">The part that a delta proves: the same instance if fully proven, or empty sums if unproven.</param>

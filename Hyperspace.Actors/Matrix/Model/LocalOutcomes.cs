@@ -29,7 +29,7 @@ internal sealed record LocalOutcomes
     /// <summary>The number of retained outcomes.</summary>
     public int Count { get; private init; }
 
-    /// <summary>Returns the window with an outcome added, evicting the oldest outcome if the window is full.</summary>
+    /// <summary>Returns the list with an outcome added. If the list is full, the oldest outcome is removed.</summary>
     public LocalOutcomes With(LocalOutcome outcome) =>
         Count < Capacity
             ? new LocalOutcomes { All = All.Enqueue(outcome), Count = Count + 1 }
@@ -47,8 +47,8 @@ internal sealed record LocalOutcomes
     }
 
     /// <summary>
-    /// Counts how often the reports of other authors agree and disagree with this peer's outcomes, per author. Authors with no comparable reports are omitted.
-    /// Each query counts once, and each capability counts at most eight times.
+    /// Counts how often other authors' reports agree and disagree with the results that this peer observed. Each author is counted separately. Authors with no
+    /// comparable reports are omitted. Repeated results for the same query count once, and each capability contributes at most eight comparisons.
     /// </summary>
     /// <param name="model">The model that holds the authors' sums.</param>
     /// <param name="self">The id of this peer, which is excluded.</param>
@@ -91,8 +91,8 @@ internal sealed record LocalOutcomes
     }
 
     /// <summary>
-    /// Predicts from an author's outcome counts whether a capability will succeed for a query. Returns null if the counts contain none of the query's terms, or
-    /// if successes and failures cancel out.
+    /// Uses an author's success and failure counts to predict whether a capability will succeed for a query. Returns null if the author has no counts for any
+    /// word of the query, or if successes and failures cancel out.
     /// </summary>
     public static bool? Predict(OutcomeSums sums, ReadOnlySpan<uint> terms, Func<uint, double> rarity)
     {

@@ -3,9 +3,9 @@ using Hyperspace.Actors.Reputation;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Evicts outcome data when the capability matrix is full. If there are too many authors, the least trusted author is evicted. Among equally trusted authors,
-/// the one with the fewest outcomes is evicted. If there is too much data, entries are evicted from the authors that use the most space relative to their
-/// trust. This peer's own outcomes are never evicted. This type is not thread-safe.
+/// Evicts the success and failure counts of capabilities when their storage is full. If there are too many authors, the least trusted author is evicted. Among
+/// equally trusted authors, the one with the fewest outcomes is evicted. If there is too much data, entries are evicted from the authors that use the most
+/// space relative to how much they are trusted. This peer's own counts are never evicted. This type is not thread-safe.
 /// </summary>
 /// <param name="model">The model that holds the outcome sums.</param>
 /// <param name="proofs">The envelopes that prove the sums.</param>
@@ -13,10 +13,15 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// <param name="maxSize">The maximum total size of all sums and envelopes. One unit is one term, or <see cref="EnvelopeUnit"/> bytes of envelopes.</param>
 internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
 {
-    /// <summary>The default limit on the total size of all outcome counts and envelopes. One unit is the memory used by one query term.</summary>
+    /// <summary>
+    /// The default limit on the total size of all success and failure counts and their signed envelopes. Size is measured in units of the memory needed to hold
+    /// the counts for one query word.
+    /// </summary>
     public const long MaxSize = 8_000_000;
 
-    /// <summary>The number of envelope bytes on disk that count as much toward the size limit as one query term in memory.</summary>
+    /// <summary>
+    /// The number of bytes of signed envelopes on disk that count as one unit toward the size limit. In memory, one unit holds the counts for one query word.
+    /// </summary>
     public const int EnvelopeUnit = 64;
 
     // Added to every author's weight, so that an author with zero weight still gets a small share.
@@ -26,11 +31,15 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
     private (double Weight, ulong Outcomes, string Author)? _lowestRanked;
     private long _trustVersion;
 
-    /// <summary>The current total size of all outcome counts and envelopes. One unit is the memory used by one query term.</summary>
+    /// <summary>
+    /// The current total size of all success and failure counts and their signed envelopes. Size is measured in units of the memory needed to hold the counts
+    /// for one query word.
+    /// </summary>
     public long Size => model.Size + (proofs.Bytes / EnvelopeUnit);
 
     /// <summary>
-    /// Returns whether an author is already known or can be added. At the author limit, a new author replaces the lowest-ranked author if it ranks higher.
+    /// Returns whether an author is already known or can be added. If the maximum number of authors has been reached, the new author must outrank the
+    /// lowest-ranked author, which is then removed.
     /// </summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="outcomes">The number of outcomes that the author has published.</param>

@@ -12,7 +12,10 @@ internal enum VoteResult
     /// <summary>The author's counts already include this vote or a newer one.</summary>
     Duplicate,
 
-    /// <summary>The vote was not applied because earlier votes are missing. The next totals that the author publishes will include them.</summary>
+    /// <summary>
+    /// The vote was not applied, because earlier votes by the same author are missing. The next totals that the author publishes will include the missing
+    /// votes.
+    /// </summary>
     OutOfOrder,
 
     /// <summary>The model does not accept this author or capability.</summary>
@@ -28,7 +31,7 @@ internal enum SumsResult
     /// <summary>Identical signed counts were already stored.</summary>
     Same,
 
-    /// <summary>The counts were already known from individual votes, and are now confirmed by a signed total.</summary>
+    /// <summary>The counts were already known from individually reported results, and the author has now confirmed them in a signed total.</summary>
     Proven,
 
     /// <summary>The signed counts were new and have been stored.</summary>
@@ -45,8 +48,8 @@ internal readonly record struct SumsChange(string Author, string Capability, Out
 /// <summary>
 /// Every author's success and failure counts, stored as a CRDT with one register per author and capability. When two values conflict, the one with more
 /// outcomes wins, and ties are broken by comparing bytes. Authors publish their counts as signed totals (deltas). Peers that receive the same deltas reach the
-/// same state, regardless of order or duplicates. Individual votes are applied provisionally until the author's next delta. This type is not thread-safe and
-/// belongs to one actor.
+/// same state, regardless of order or duplicates. Individually reported results (votes) are applied provisionally until the author's next delta arrives. This
+/// type is not thread-safe and belongs to one actor.
 /// </summary>
 /// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
 /// <remarks>
@@ -98,7 +101,8 @@ internal sealed class MatrixModel(string self = "")
     public long GetSize(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Size : 0;
 
     /// <summary>
-    /// Returns whether an author name refers to this peer. That is true for this peer's id and for the empty name, under which unpublished outcomes are stored.
+    /// Returns whether an author name refers to this peer. This peer has two names: its peer id, and the empty string, which is used for results that have not
+    /// been published.
     /// </summary>
     public bool IsSelf(string author) => author.Length == 0 || author == self;
 
@@ -107,8 +111,8 @@ internal sealed class MatrixModel(string self = "")
         author.Length > 0 && capability.Length > author.Length && capability[author.Length] == '/' && capability.StartsWith(author, StringComparison.Ordinal);
 
     /// <summary>
-    /// Records a local outcome. Returns the outcome's sequence number for the capability, starting at 1. Returns 0 if the author has reached the capability
-    /// limit.
+    /// Records a success or failure that this peer observed. Returns the number of results now recorded for the capability. Returns 0 if nothing was recorded,
+    /// for example because the author already has counts for the maximum number of capabilities.
     /// </summary>
     public ulong Record(string author, string capability, ReadOnlySpan<uint> terms, bool good)
     {
@@ -134,7 +138,8 @@ internal sealed class MatrixModel(string self = "")
     }
 
     /// <summary>
-    /// Applies a signed vote. The vote is applied only if it is the author's next vote for the capability and nothing has to be evicted to store it.
+    /// Applies a signed vote, which reports one success or failure of a capability. The vote is skipped if it is not the next one in the author's sequence for
+    /// that capability. It is also skipped if storing it would require an eviction.
     /// </summary>
     public VoteResult Apply(string author, string capability, ulong ordinal, ReadOnlySpan<uint> terms, bool good)
     {
@@ -203,8 +208,8 @@ internal sealed class MatrixModel(string self = "")
     }
 
     /// <summary>
-    /// Evicts one of an author's capabilities. Capabilities known only from individual votes go before those with a signed total. Within each group, the
-    /// highest id goes first.
+    /// Evicts an author's counts for one capability. Capabilities for which the author has not yet signed any totals are evicted first. Among equal candidates,
+    /// the one with the highest id is chosen.
     /// </summary>
     public void EvictLast(string author)
     {
@@ -223,7 +228,9 @@ internal sealed class MatrixModel(string self = "")
         }
     }
 
-    /// <summary>Serializes the shared part of the model. The bytes are equal on two peers if and only if their shared state is equal.</summary>
+    /// <summary>
+    /// Serializes the counts that are shared with other peers. Two peers produce the same bytes if and only if they have the same shared counts.
+    /// </summary>
     public byte[] ToCanonicalBytes()
     {
         using var bytes = new MemoryStream();

@@ -4,9 +4,9 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Tracks the signed envelope (the proof) that contains each author's current outcome counts for each capability. Only these envelopes are forwarded to other
-/// peers. A proof is recorded whenever a <see cref="MatrixModel"/> accepts counts, so the retained envelopes do not depend on the order of arrival. An envelope
-/// is dropped once it is no longer the proof of any counts. This type is not thread-safe.
+/// Tracks which signed envelope contains each author's current success and failure counts for each capability. That envelope is called the proof of the counts,
+/// and only proofs are forwarded to other peers. A proof is recorded whenever a <see cref="MatrixModel"/> accepts counts. The same envelopes are therefore
+/// retained regardless of the order in which they arrive. An envelope is dropped once it contains no current counts. This type is not thread-safe.
 /// </summary>
 internal sealed class MatrixProofs
 {
@@ -16,14 +16,17 @@ internal sealed class MatrixProofs
     /// <summary>Returns an envelope's key, which is the first 8 bytes of its id.</summary>
     public static ulong GetKey(SignedEnvelope envelope) => BinaryPrimitives.ReadUInt64LittleEndian(Convert.FromHexString(envelope.Id.AsSpan(0, 16)));
 
-    /// <summary>The digest of each author, sorted by author in ordinal order. A digest is the XOR of the keys of the author's envelopes.</summary>
+    /// <summary>
+    /// A checksum (digest) of each author's signed envelopes, sorted by author in ordinal order. The digest is computed by XORing the envelopes' keys.
+    /// </summary>
     public IEnumerable<(string Author, ulong Digest)> Digests => _authors.OrderBy(a => a.Key, StringComparer.Ordinal).Select(a => (a.Key, a.Value.Digest));
 
     /// <summary>The total size of all envelopes, in bytes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Returns an author's digest, or 0 if the author has no envelopes. Peers that have the same envelopes for the author get the same digest.
+    /// Returns a checksum of an author's signed envelopes, or 0 if the author has none. Peers that have the same envelopes for the author get the same
+    /// checksum.
     /// </summary>
     public ulong GetDigest(string author) => _authors.TryGetValue(author, out var known) ? known.Digest : 0;
 
@@ -36,12 +39,15 @@ internal sealed class MatrixProofs
     /// <summary>Returns whether an envelope is stored.</summary>
     public bool Contains(ulong key) => _keys.Contains(key);
 
-    /// <summary>Returns the number of outcomes in an author's signed counts for a capability, or 0 if no envelope is stored for them.</summary>
+    /// <summary>
+    /// Returns the total number of successes and failures that an author has signed for a capability. Returns 0 if no signed counts are stored.
+    /// </summary>
     public ulong GetProvenOutcomeCount(string author, string capability) =>
         _authors.TryGetValue(author, out var known) && known.Proofs.TryGetValue(capability, out var proof) ? proof.Outcomes : 0;
 
     /// <summary>
-    /// Records the envelope that contains outcome counts that the model has accepted. Returns whether this envelope is now the one retained for those counts.
+    /// Records the signed envelope in which newly accepted success and failure counts arrived. Only one envelope is retained per author and capability. Returns
+    /// whether the given envelope is now the retained one.
     /// </summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="capability">The capability id.</param>
@@ -75,7 +81,8 @@ internal sealed class MatrixProofs
     }
 
     /// <summary>
-    /// Removes the link from evicted outcome counts to their envelope. Returns the envelope's key if the envelope is no longer needed, or null otherwise.
+    /// Stops tracking the signed envelope for success and failure counts that were evicted. Returns the envelope's key if no other counts need the envelope, or
+    /// null otherwise.
     /// </summary>
     public ulong? Remove(string author, string capability)
     {

@@ -4,12 +4,14 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// The number of successes and failures that one author observed for one capability, counted per query term. The type is immutable and uses only integers, so
-/// the same outcomes in the same order always produce the same sums.
+/// The number of successes and failures that one author observed for one capability. They are counted separately for each word (term) in the search queries.
+/// The type is immutable and uses only integers, so the same outcomes in the same order always produce the same sums.
 /// </summary>
 internal sealed class OutcomeSums
 {
-    /// <summary>The maximum number of distinct terms. Once it is reached, new outcomes update only existing terms.</summary>
+    /// <summary>
+    /// The maximum number of distinct query words that are counted. Once this limit is reached, new outcomes update only the words that already have counts.
+    /// </summary>
     public const int MaxTerms = 1024;
 
     /// <summary>The maximum outcome count that is accepted.</summary>
@@ -34,16 +36,18 @@ internal sealed class OutcomeSums
     /// <summary>The number of successful outcomes.</summary>
     public ulong Good { get; }
 
-    /// <summary>The approximate memory size, where one term is one unit. The size is 0 if there are no outcomes.</summary>
+    /// <summary>
+    /// The approximate memory size. One unit is the memory needed to hold the counts for one query word. The size is 0 if there are no outcomes.
+    /// </summary>
     public int Size => Outcomes == 0 ? 0 : FixedOverhead + _terms.Length;
 
     /// <summary>The term hashes, in ascending order.</summary>
     public ReadOnlySpan<uint> Terms => _terms;
 
-    /// <summary>For each term, the number of successful outcomes whose query contained it.</summary>
+    /// <summary>For each query word, the number of times that the capability succeeded for a query that contained the word.</summary>
     public ReadOnlySpan<uint> GoodCounts => _good;
 
-    /// <summary>For each term, the number of failed outcomes whose query contained it.</summary>
+    /// <summary>For each query word, the number of times that the capability failed for a query that contained the word.</summary>
     public ReadOnlySpan<uint> BadCounts => _bad;
 
     /// <summary>Returns the sums with one outcome added.</summary>
@@ -76,7 +80,9 @@ internal sealed class OutcomeSums
         return new OutcomeSums(Outcomes + 1, Good + (good ? 1UL : 0), [.. merged], [.. goods], [.. bads]);
     }
 
-    /// <summary>Returns the outcomes that were added since an earlier version of these sums. Terms whose counts did not increase are omitted.</summary>
+    /// <summary>
+    /// Returns the successes and failures that were added since an earlier version of these counts. Query words whose counts did not increase are omitted.
+    /// </summary>
     public OutcomeSums Since(OutcomeSums before)
     {
         var (terms, goods, bads) = (new List<uint>(), new List<uint>(), new List<uint>());
@@ -96,15 +102,15 @@ internal sealed class OutcomeSums
     }
 
     /// <summary>
-    /// Compares two versions of one author's sums for a capability. Returns a positive value if these sums supersede the other sums, or 0 if both are
-    /// identical. The version with more outcomes wins, and ties are broken by comparing bytes.
+    /// Compares two versions of one author's success and failure counts for a capability. Returns a positive value if this version supersedes the other, or 0
+    /// if both are identical. The version with more outcomes wins, and ties are broken by comparing bytes.
     /// </summary>
     public int CompareTo(OutcomeSums other) =>
         ReferenceEquals(this, other) ? 0
         : Outcomes != other.Outcomes ? Outcomes.CompareTo(other.Outcomes)
         : ToWire("").ToByteArray().AsSpan().SequenceCompareTo(other.ToWire("").ToByteArray());
 
-    /// <summary>Converts the sums to the message that is gossiped and stored.</summary>
+    /// <summary>Converts the success and failure counts to the message that is gossiped and stored.</summary>
     public MatrixSums ToWire(string capability) =>
         new()
         {
@@ -116,7 +122,7 @@ internal sealed class OutcomeSums
             BadCounts = { _bad },
         };
 
-    /// <summary>Parses untrusted sums. Returns null if they are inconsistent or exceed a limit.</summary>
+    /// <summary>Parses success and failure counts from an untrusted source. Returns null if they are inconsistent or exceed a limit.</summary>
     public static OutcomeSums? FromWire(MatrixSums wire)
     {
         var bad = wire.Outcomes - wire.Good;

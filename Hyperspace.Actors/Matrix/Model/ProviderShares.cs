@@ -42,9 +42,8 @@ internal sealed class ProviderShares(string self)
     }
 
     /// <summary>
-    /// Returns the capability to evict to make room for a new one, or null if nothing can be evicted. After the eviction, the affected provider must still have
-    /// at least as many capabilities as the new capability's provider. Otherwise, two providers would evict each other's capabilities each time they renewed
-    /// them.
+    /// Returns the capability to evict to make room for a new one, or null if nothing can be evicted. The provider that loses a capability must not end up with
+    /// fewer than the provider that gains one. Without this rule, two providers would evict each other's capabilities on every renewal.
     /// </summary>
     /// <param name="id">The id of the new capability.</param>
     public string? FindEvictionCandidate(string id)

@@ -8,7 +8,8 @@ namespace Hyperspace.Actors.Matrix.Model;
 internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
 {
     /// <summary>
-    /// The number of outcomes that an author must add before a new checkpoint is taken. The outcomes since the second-to-last checkpoint count as recent.
+    /// The number of new outcomes after which another snapshot of an author's counts is taken. All outcomes added since the second-to-last snapshot count as
+    /// recent.
     /// </summary>
     public const ulong Window = 64;
 
@@ -24,7 +25,8 @@ internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
     public long Size { get; private set; }
 
     /// <summary>
-    /// Takes a new checkpoint for each author that has added enough outcomes since the last one. Also drops the checkpoints of removed authors.
+    /// Takes a new snapshot of the counts of each author that has added enough outcomes since the previous snapshot. Also drops the snapshots of removed
+    /// authors.
     /// </summary>
     public void Update(MatrixModel model)
     {
@@ -59,7 +61,10 @@ internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
         }
     }
 
-    /// <summary>Returns an author's counts for a capability as they were before the recent outcomes, or empty counts if there are none.</summary>
+    /// <summary>
+    /// Returns an earlier snapshot of an author's success and failure counts for a capability, which excludes the recent outcomes. Returns empty counts if
+    /// there is no snapshot.
+    /// </summary>
     public OutcomeSums GetBaseline(string author, string capability) =>
         _authors.TryGetValue(author, out var past) ? past.Earlier.Sums.GetValueOrDefault(capability, OutcomeSums.Empty) : OutcomeSums.Empty;
 

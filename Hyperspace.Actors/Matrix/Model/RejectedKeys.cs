@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// The keys of envelopes that this peer rejected, which are remembered so that they are not requested again in every sync. The set is bounded. Keys expire,
-/// because there may be room for the envelope later. This type is not thread-safe.
+/// The keys of the signed envelopes that this peer has rejected. The keys are remembered so that the envelopes are not requested again in every sync. The set
+/// is bounded. Keys expire, because an envelope that was rejected for lack of space may fit later. This type is not thread-safe.
 /// </summary>
 internal sealed class RejectedKeys
 {

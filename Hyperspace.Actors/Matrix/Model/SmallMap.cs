@@ -3,8 +3,8 @@ using System.Collections;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// An unordered map for cases with millions of maps, most of which have one entry. The first entry is stored inline, the next few use an array, and larger maps
-/// use a dictionary. This type is not thread-safe.
+/// An unordered map that saves memory when there are millions of instances and most have only one entry. The first entry is stored inline, the next few use an
+/// array, and larger maps use a dictionary. This type is not thread-safe.
 /// </summary>
 internal sealed class SmallMap<TKey, TValue> : IEnumerable<KeyValuePair<TKey, TValue>>
     where TKey : class

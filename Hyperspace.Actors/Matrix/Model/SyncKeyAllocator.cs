@@ -1,13 +1,14 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Selects the envelope keys to list in a sync reply. The limited space is shared fairly among the authors whose data differs between the two peers.
+/// Selects the signed envelopes whose keys are listed in a sync reply. Only authors for which the two peers have different data are included. The reply's
+/// limited space is shared fairly among those authors.
 /// </summary>
 internal static class SyncKeyAllocator
 {
     /// <summary>
-    /// Selects the envelope keys for a sync reply. If an author has few keys, all of them are included. The remaining space is split equally among the other
-    /// authors, and each share is filled with a random range of that author's keys.
+    /// Selects the envelope keys to list in a sync reply. Authors with few keys have all of their keys listed. The remaining space is split equally among the
+    /// other authors. For each of those authors, a random range of keys is listed.
     /// </summary>
     /// <param name="authors">The keys of each author.</param>
     /// <param name="maxKeys">The maximum total number of keys.</param>

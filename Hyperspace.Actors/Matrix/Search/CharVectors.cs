@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// Encodes text as a unit vector for fuzzy matching. Each sequence of 3 to 5 characters is hashed into a vector of <see cref="Dimensions"/> signed one-byte
-/// components (random indexing). These vectors match inflections, compounds and misspellings that keyword search misses.
+/// Encodes text as a unit vector for fuzzy matching, using random indexing. Each sequence of 3 to 5 characters is hashed into the vector, which has
+/// <see cref="Dimensions"/> components of one signed byte each. These vectors match inflections, compounds and misspellings that keyword search misses.
 /// </summary>
 internal static class CharVectors
 {
@@ -60,7 +60,7 @@ internal static class CharVectors
         return vector;
     }
 
-    /// <summary>Returns the cosine similarity of two vectors, from −1 to 1, at byte precision.</summary>
+    /// <summary>Returns the cosine similarity of two vectors, from −1 to 1. The result is approximate, because each component is only one byte.</summary>
     public static double Cosine(ReadOnlySpan<sbyte> a, ReadOnlySpan<sbyte> b) => Dot(a, b) / (Scale * (double)Scale);
 
     // The sum of two byte products fits in a short, so add them before widening to int.

@@ -3,30 +3,34 @@ using System.Collections.Immutable;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// The weights with which a capability's scores are combined into one search score. The score for matching the description always has a weight of 1.
+/// The weights used to combine a capability's scores from different ranking methods into one search score. The score for how well the description matches the
+/// query always has a weight of 1.
 /// </summary>
 /// <param name="Learned">The weight of the score learned from outcomes.</param>
 /// <param name="Embedded">The weight of the embedding score, if an embedder is available.</param>
 internal readonly record struct Mixture(double Learned, double Embedded);
 
 /// <summary>
-/// Chooses how to weight the search rankers, by measuring the accuracy of several candidate weightings (mixtures). Before an outcome is recorded, each mixture
-/// earns points (credit) according to how it would have ranked the capability that was used. Equal weights would make too little use of past outcomes: on the
-/// ToolE benchmark with 5,000 outcomes, nDCG@10 would be 0.63 instead of 0.85. Always relying on outcomes would make the first searches worse. This type is
-/// immutable.
+/// Chooses how much weight each ranking method gets in a search, by measuring the accuracy of several candidate weightings (mixtures). Whenever a capability
+/// succeeds or fails, each mixture earns points (credit) according to how it would have ranked that capability beforehand. Fixed weights would work less well.
+/// Equal weights make too little use of past outcomes: on the ToolE benchmark with 5,000 outcomes, they lower nDCG@10 from 0.85 to 0.63. Always favoring past
+/// outcomes makes searches worse while there are still few outcomes. This type is immutable.
 /// </summary>
 internal sealed record Fusion
 {
-    /// <summary>The candidate weightings of the rankers. Those that need no embedding model come first.</summary>
+    /// <summary>The candidate sets of weights for combining the ranking methods. Sets that need no embedding model come first.</summary>
     public static readonly ImmutableArray<Mixture> Mixtures =
     [
         .. from embedded in (double[])[0, 0.5, 1, 2, 4] from learned in (double[])[0, 8, 16, 32, 64, 128] select new Mixture(learned, embedded),
     ];
 
-    /// <summary>The number of candidate weightings that need no embedding model.</summary>
+    /// <summary>The number of candidate sets of ranking weights that need no embedding model.</summary>
     public const int MixturesWithoutEmbedder = 6;
 
-    /// <summary>The points that the default weightings start with. Another weighting is selected only after it has made up this lead.</summary>
+    /// <summary>
+    /// The head start, in accuracy points, that the default ranking weights get over the other candidates. Another set of weights is selected only after it has
+    /// earned enough points to overtake the default.
+    /// </summary>
     private const long InitialCredit = 20000;
 
     private const long FirstRankCredit = 1000;
@@ -48,13 +52,16 @@ internal sealed record Fusion
 
     private Fusion(ImmutableArray<long> credits, int trials) => (Credits, Trials) = (credits, trials);
 
-    /// <summary>The points that each candidate weighting has earned by ranking well.</summary>
+    /// <summary>The points that each candidate set of weights has earned by ranking search results accurately.</summary>
     public ImmutableArray<long> Credits { get; }
 
-    /// <summary>The number of outcomes evaluated since all points were last halved. Halving gives recent outcomes more influence.</summary>
+    /// <summary>
+    /// The number of outcomes evaluated since the accuracy points of all candidate weightings were last halved. The points are halved periodically, so that
+    /// recent outcomes have more influence.
+    /// </summary>
     public int Trials { get; }
 
-    /// <summary>Returns the ranker weighting with the most points. On a tie, the one that is listed first wins.</summary>
+    /// <summary>Returns the set of ranking weights that has earned the most points for accuracy. On a tie, the set that is listed first wins.</summary>
     public Mixture GetBestMixture(bool withEmbedder)
     {
         var best = withEmbedder ? MixturesWithoutEmbedder : 0;
@@ -66,7 +73,10 @@ internal sealed record Fusion
         return Mixtures[best];
     }
 
-    /// <summary>Returns the state after each candidate weighting has been awarded its points for one outcome.</summary>
+    /// <summary>
+    /// Returns the state after one success or failure has been evaluated. Each candidate set of weights earns points according to how it ranked the capability
+    /// concerned.
+    /// </summary>
     /// <param name="ranks">
     /// The 1-based rank that each mixture gave the capability, or 0 if it was not ranked. Mixtures that were not evaluated are omitted from the end.
     /// </param>
@@ -88,7 +98,7 @@ internal sealed record Fusion
         return new Fusion(credits.MoveToImmutable(), halved ? 0 : Trials + 1);
     }
 
-    /// <summary>Restores the stored points of the candidate weightings. Returns the initial state if the values are invalid.</summary>
+    /// <summary>Restores the stored accuracy points of each candidate set of ranking weights. Returns the initial state if the values are invalid.</summary>
     public static Fusion Restore(IReadOnlyList<long> credits, int trials) =>
         credits.Count == Mixtures.Length && credits.All(c => c >= 0) && trials is >= 0 and < DecayInterval ? new Fusion([.. credits], trials) : Initial;
 }

@@ -20,7 +20,10 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
     public double Combine(Mixture mixture) => DescriptionScore + (mixture.Embedded * Embedded) + (mixture.Learned * Learned);
 }
 
-/// <summary>Ranks capabilities for a query. It combines several searches of their descriptions with the outcomes of their past use.</summary>
+/// <summary>
+/// Ranks capabilities (such as tools) for a query. The ranking combines how well each description matches the query with how often the capability has succeeded
+/// before.
+/// </summary>
 internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
 {
     // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
@@ -33,7 +36,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
     // The number of imaginary unrelated capabilities added to the baseline, so that the only known capability can still be a match.
     private const int UnrelatedPseudoCount = 2;
 
-    /// <summary>Returns the candidates from all rankers, in no particular order.</summary>
+    /// <summary>Returns the capabilities that any of the ranking methods finds for a query, in no particular order.</summary>
     /// <param name="query">The search query.</param>
     /// <param name="embedded">The embedder's hits with their cosines, best first, or an empty list without an embedder.</param>
     public IReadOnlyList<RankerScores> GetCandidates(string query, IReadOnlyList<Scored> embedded) =>
@@ -44,7 +47,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
             [.. learned.Rank(MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))).Where(s => index.Contains(s.Capability))]
         );
 
-    /// <summary>Merges the results of the rankers into one set of scores per capability.</summary>
+    /// <summary>Merges the results of the different ranking methods into one set of scores per capability.</summary>
     public static IReadOnlyList<RankerScores> Join(
         IReadOnlyList<Scored> lexical,
         IReadOnlyList<Scored> similar,
@@ -82,8 +85,8 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         ];
 
     /// <summary>
-    /// Returns the 1-based rank of a capability under each candidate weighting of the rankers, or 0 where it would not be ranked. The result is the input to
-    /// <see cref="Fusion.With"/>.
+    /// Returns a capability's 1-based position in the search results under each candidate set of ranking weights. The position is 0 if the capability would not
+    /// appear in the results. The positions are passed to <see cref="Fusion.With"/>.
     /// </summary>
     public static IReadOnlyList<int> GetRanks(IReadOnlyList<RankerScores> candidates, string capability, bool withEmbedder)
     {
@@ -107,7 +110,10 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         return ranks;
     }
 
-    /// <summary>Returns the best hits with their texts. Candidates that match only through coincidental n-gram overlap are excluded.</summary>
+    /// <summary>
+    /// Returns the capabilities that best match a query, including their texts. Capabilities that merely share a few character sequences with the query by
+    /// coincidence are excluded.
+    /// </summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded)
     {
         var ordered = Order(GetCandidates(query, embedded), mixture);
@@ -158,7 +164,8 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
     }
 
     /// <summary>
-    /// Returns two cosine similarities for a query: that of the nearest capability, and an estimate of the typical value for unrelated texts.
+    /// Returns two reference values for judging cosine similarity to a query. The first is the similarity of the nearest capability. The second is an estimate
+    /// of the typical similarity of an unrelated text.
     /// </summary>
     private static (double Nearest, double Usual) GetSimilarityBaseline(IReadOnlyList<Scored> embedded) =>
         embedded.Count == 0

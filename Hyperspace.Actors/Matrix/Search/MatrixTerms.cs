@@ -5,12 +5,12 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// Converts text into the terms for which successes and failures are counted. The conversion is identical on every peer. Each word is lowercased and stemmed,
-/// and its term is the 32-bit FNV-1a hash of its UTF-8 bytes. The shared counts therefore contain no plain words.
+/// Converts a query into terms, which are the keys under which successes and failures are counted. A term is the 32-bit FNV-1a hash of the UTF-8 bytes of one
+/// lowercased and stemmed word. The counts that peers share therefore contain no readable words. The conversion is identical on every peer.
 /// </summary>
 internal static class MatrixTerms
 {
-    /// <summary>The maximum number of distinct terms extracted from a string. Later terms are ignored.</summary>
+    /// <summary>The maximum number of distinct terms (hashed words) extracted from a string. Later words are ignored.</summary>
     public const int MaxTerms = 64;
 
     private const int MaxWordLength = 32;
@@ -87,7 +87,7 @@ internal static class MatrixTerms
         StringComparer.Ordinal
     );
 
-    /// <summary>Returns the distinct terms of a string, in ascending order.</summary>
+    /// <summary>Returns the distinct terms (hashed words) of a string, in ascending order.</summary>
     public static uint[] FromText(string text)
     {
         var found = new HashSet<uint>();

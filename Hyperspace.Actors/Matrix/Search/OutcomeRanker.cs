@@ -3,7 +3,7 @@ using Hyperspace.Actors.Matrix.Model;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>A capability and its score from one ranker or from all rankers combined.</summary>
+/// <summary>A capability and its search score, either from one ranking method or from all methods combined.</summary>
 /// <param name="Capability">The capability id.</param>
 /// <param name="Score">The score, where higher is better. The scale depends on the ranker.</param>
 internal readonly record struct Scored(string Capability, double Score);
@@ -16,15 +16,17 @@ internal readonly record struct Scored(string Capability, double Score);
 internal sealed class OutcomeRanker
 {
     /// <summary>
-    /// The maximum number of remote outcomes per capability that count in full. The cap applies to each remote author and also to all remote authors combined.
-    /// This prevents a few identities from gaining influence by sending thousands of votes.
+    /// The maximum number of other peers' reported outcomes that get full weight in one capability's ranking. The cap applies to each of those peers
+    /// individually and also to all of them combined. This prevents a few identities from gaining influence by sending thousands of reports.
     /// </summary>
     public const int MaxFullWeightOutcomes = 64;
 
     /// <summary>The weight of a failure relative to a success.</summary>
     private const double FailureWeight = 0.25;
 
-    /// <summary>A constant that is added to the denominator of the cosine similarity, so that a capability with few outcomes scores low.</summary>
+    /// <summary>
+    /// A constant that is added to the denominator of the cosine similarity. It lowers the score of capabilities that have few recorded successes and failures.
+    /// </summary>
     private const double LengthSmoothing = 24;
 
     /// <summary>
@@ -81,9 +83,9 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Returns the capabilities that were used for similar queries, best first, with ties broken by id. Each capability has a success vector and a failure
-    /// vector, which hold the square roots of its counts per term. The score combines the query's cosine similarity to these two vectors. Scores are at most 1,
-    /// and are negative if failures outweigh successes.
+    /// Returns the capabilities that were used for similar queries, best first, with ties broken by id. Each capability has one vector for successes and one
+    /// for failures. Each component of a vector is the square root of the count for one query word. The score combines the query's cosine similarity to these
+    /// two vectors. Scores are at most 1, and are negative if failures outweigh successes.
     /// </summary>
     public IReadOnlyList<Scored> Rank(ReadOnlySpan<uint> terms)
     {
@@ -118,7 +120,9 @@ internal sealed class OutcomeRanker
         ];
     }
 
-    /// <summary>Returns the squared inverse document frequency of a term, where each outcome is a document.</summary>
+    /// <summary>
+    /// Returns how rare a query word is, as its squared inverse document frequency. The query of each recorded success or failure counts as one document.
+    /// </summary>
     public double Rarity(uint term)
     {
         var with = _postings.TryGetValue(term, out var posting) ? posting.Total / (double)Unit : 0;
@@ -140,7 +144,8 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Rescales an author's influence on term rarity after the author's outcome count has doubled or halved. Does nothing while the author is being removed.
+    /// Rescales how much an author's queries count when computing how rare each word is. The scale changes when the author's number of outcomes doubles or
+    /// halves. Does nothing while the author is being removed.
     /// </summary>
     private void UpdateShift(string author, AuthorWeight authorWeight, string excludedCapability)
     {
@@ -249,7 +254,8 @@ internal sealed class OutcomeRanker
         public ulong Outcomes { get; set; }
 
         /// <summary>
-        /// The number of times that this author's influence on term rarity is halved. This keeps an author with many outcomes from dominating.
+        /// The number of times that the weight of this author's queries is halved when computing how rare each word is. This keeps an author with many outcomes
+        /// from dominating.
         /// </summary>
         public int UpdateShift { get; set; }
     }
@@ -263,10 +269,14 @@ internal sealed class OutcomeRanker
 
         public string Capability { get; } = capability;
 
-        /// <summary>The Euclidean length of the success vector, which holds the square root of each term's success count.</summary>
+        /// <summary>
+        /// The Euclidean length of the capability's success vector. Each component of that vector is the square root of the success count for one query word.
+        /// </summary>
         public double GoodLength => Math.Sqrt(GetEffectiveCount(_all.Good, _localTotals.Good));
 
-        /// <summary>The Euclidean length of the failure vector, which holds the square root of each term's failure count.</summary>
+        /// <summary>
+        /// The Euclidean length of the capability's failure vector. Each component of that vector is the square root of the failure count for one query word.
+        /// </summary>
         public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
 
         public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _outcomesOfOthers == 0;
@@ -274,8 +284,8 @@ internal sealed class OutcomeRanker
         private double ShareOfOthers => _outcomesOfOthers > MaxFullWeightOutcomes * Unit ? MaxFullWeightOutcomes * (double)Unit / _outcomesOfOthers : 1;
 
         /// <summary>
-        /// Returns a term's success and failure counts for ranking. Local outcomes count in full. Remote outcomes are scaled down if together they exceed
-        /// <see cref="MaxFullWeightOutcomes"/>.
+        /// Returns the success and failure counts to use in ranking, for one query word. This peer's own outcomes count in full. Other peers' outcomes are
+        /// scaled down if together they exceed <see cref="MaxFullWeightOutcomes"/>.
         /// </summary>
         public (double Good, double Bad) GetEffectiveCount(uint term, (long Good, long Bad) all)
         {

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// Measures how well the words of a query match the words of a capability. <see cref="MatrixRanker"/> scores are relative to the best hit, so even a poor hit
-/// can rank first. This measure is absolute, so it shows whether a hit is actually relevant.
+/// Measures how well the words of a query match the words of a capability, on an absolute scale. This shows whether a search result is actually relevant. The
+/// scores from <see cref="MatrixRanker"/> cannot show that, because they are relative to the best result, which may itself be a poor match.
 /// </summary>
 internal sealed class QueryWords(string query)
 {
@@ -23,7 +23,10 @@ internal sealed class QueryWords(string query)
     /// <summary>The number of distinct words in the query.</summary>
     public int Count => _words.Length;
 
-    /// <summary>Returns a score for each query word, from 0 (not in the capability's texts) to 0.9 (in its name or a tag).</summary>
+    /// <summary>
+    /// Returns a match score for each query word. The score ranges from 0 if the word does not occur in the capability's texts to 0.9 if it occurs in the name
+    /// or a tag.
+    /// </summary>
     public double[] Match(string name, IEnumerable<string> tags, string description)
     {
         var scores = new double[_words.Length];

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix.Sync;
 
 /// <summary>
-/// Builds the requests and replies of <c>matrix.sync</c>. Two peers first compare a hash of each author's envelopes. Where the hashes differ, they exchange
-/// that author's envelope keys, and then the missing envelopes.
+/// Builds the requests and replies of <c>matrix.sync</c>, with which peers sync their signed success and failure counts. Two peers first compare a hash of each
+/// author's signed envelopes. If an author's hashes differ, the peers exchange the keys of that author's envelopes, and then the missing envelopes.
 /// </summary>
 internal static class MatrixSync
 {
@@ -18,7 +18,10 @@ internal static class MatrixSync
 
     private const int MaxReplyBytes = 384 * 1024;
 
-    /// <summary>Splits the digests of all authors into requests. Returns at least one request.</summary>
+    /// <summary>
+    /// Creates the sync requests that send a neighbor the hash of each author's signed envelopes. The authors are split across as many requests as needed.
+    /// Returns at least one request.
+    /// </summary>
     public static IReadOnlyList<MatrixSyncRequest> CreateRequests(MatrixProofs proofs)
     {
         var chunks = proofs.Digests.Chunk(MaxAuthorsPerRequest).ToList();

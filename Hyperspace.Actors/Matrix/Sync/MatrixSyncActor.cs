@@ -13,8 +13,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Matrix.Sync;
 
 /// <summary>
-/// Runs anti-entropy over <c>matrix.sync</c>. The actor fetches missing envelopes from each peer that connects, and periodically from a random neighbor.
-/// <see cref="MatrixActor"/> handles incoming sync requests.
+/// Keeps the success and failure counts of capabilities in sync with other peers, using the <c>matrix.sync</c> RPC method. The actor fetches missing signed
+/// envelopes from each peer that connects, and periodically from a random neighbor. <see cref="MatrixActor"/> handles incoming sync requests.
 /// </summary>
 internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
 {

@@ -13,7 +13,8 @@ namespace Hyperspace.Actors.Memory.Placement;
 internal sealed record RingMember(PeerId Peer, string? Range)
 {
     /// <summary>
-    /// Returns the network prefix of an IP address. Peers with the same prefix often have the same operator, so only one of them can host a given vnode.
+    /// Returns the network prefix of an IP address. Peers with the same prefix often have the same operator, so at most one of them can host any given
+    /// partition of the distributed memory.
     /// </summary>
     /// <returns>The first 24 bits of an IPv4 address or the first 48 bits of an IPv6 address, or null if the address is not public.</returns>
     public static string? GetAddressRange(IPAddress address)
@@ -69,8 +70,8 @@ internal sealed class PlacementRing
     public bool Contains(string peer) => _ids.Contains(peer);
 
     /// <summary>
-    /// Returns the peers that can host a vnode, in order of preference. The first three are the vnode's replicas, and the rest are fallbacks for unavailable
-    /// replicas.
+    /// Returns the peers that can host a partition (vnode), in order of preference. The first three host the partition's replicas, and the rest are fallbacks
+    /// for when one of those three is unavailable.
     /// </summary>
     public IReadOnlyList<PeerId> PreferenceList(int vnode) => _preferenceLists[vnode];
 

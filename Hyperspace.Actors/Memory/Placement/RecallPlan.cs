@@ -13,9 +13,9 @@ namespace Hyperspace.Actors.Memory.Placement;
 internal sealed record ReplicaQuery(PeerId Peer, IReadOnlyList<int> Vnodes, IReadOnlyList<int> Uncounted, IReadOnlyList<ulong> Searched);
 
 /// <summary>
-/// Plans which peers to query so that each vnode is read from two replicas. A write is acknowledged once two of the three replicas have the note, so reading
-/// any two finds it. If this peer is one of the two queried replicas, the other one skips the vnodes whose content is identical on both. When a query fails,
-/// another replica is queried instead. This type does no I/O.
+/// Plans which peers a search queries, so that each partition (vnode) of the distributed memory is read from two replicas. Any two are enough, because a note's
+/// write is acknowledged only when two of the three replicas have it. When one of the two replicas is local, the remote replica skips the partitions for which
+/// both have identical content. When a query fails, another replica is queried instead. This type does no I/O.
 /// </summary>
 /// <param name="placement">The current replica placement.</param>
 internal sealed class RecallPlan(ReplicaPlacement placement)
@@ -83,7 +83,8 @@ internal sealed class RecallPlan(ReplicaPlacement placement)
     public void MarkFailed(PeerId peer) => _failed.Add(peer);
 
     /// <summary>
-    /// Chooses as few peers as possible that together host the given vnodes. This peer is preferred, followed by peers that are already being queried.
+    /// Chooses as few peers as possible that together host the given partitions (vnodes). The local peer is preferred, followed by peers that are already being
+    /// queried.
     /// </summary>
     private Dictionary<PeerId, List<int>> Cover(IReadOnlyList<int> vnodes, Func<int, IEnumerable<PeerId>> excluded, IReadOnlyCollection<PeerId> alreadyQueried)
     {
@@ -121,9 +122,9 @@ internal sealed class RecallPlan(ReplicaPlacement placement)
     }
 
     /// <summary>
-    /// Returns the replicas to query for a vnode. The candidates are the first three responsive peers in the vnode's preference list, because new notes are
-    /// written to them. Of these, the peers that announced the most records are chosen, because a peer that has just joined may lack records. Peers further
-    /// down the list are considered only if the first three have no records.
+    /// Returns the replicas to query for a partition (vnode). The candidates are the first three responsive peers in the partition's ranked list of hosts,
+    /// because new notes are written to them. Of these, the peers that announced the most records are chosen, because a peer that has just joined may lack
+    /// records. Peers further down the list are considered only if the first three have no records.
     /// </summary>
     private List<PeerId> GetEligibleReplicas(int vnode, HashSet<PeerId> excluded)
     {

@@ -11,13 +11,13 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>A verified message in which a peer announces the vnodes that it hosts.</summary>
+/// <summary>A verified message in which a peer announces the partitions (vnodes) of the distributed memory that it hosts.</summary>
 /// <param name="Replica">The peer and the vnodes that it hosts.</param>
 /// <param name="IsLeaving">Whether the peer has stopped hosting vnodes.</param>
 /// <param name="Addresses">The listen addresses that the peer claims. They are verified only when dialed.</param>
 internal sealed record ReplicaAnnouncement(ReplicaPeer Replica, bool IsLeaving, IReadOnlyList<Multiaddr> Addresses);
 
-/// <summary>Signs and validates the announcements of peers that host vnode replicas.</summary>
+/// <summary>Signs and validates the messages in which peers announce the partitions (vnodes) of the distributed memory that they host.</summary>
 internal static class ReplicaAnnouncements
 {
     private const int MaxBytes = 64 * 1024;
@@ -29,7 +29,7 @@ internal static class ReplicaAnnouncements
     /// <summary>The parser and validator for messages on <see cref="Topics.Memory"/>.</summary>
     internal static RecordTopic<ReplicaAnnouncement> Topic { get; } = new(Read);
 
-    /// <summary>Creates a signed announcement of the vnodes that this peer hosts.</summary>
+    /// <summary>Creates a signed announcement of the partitions (vnodes) of the distributed memory that this peer hosts.</summary>
     public static SignedEnvelope Seal(
         PeerIdentity identity,
         IEnumerable<KeyValuePair<int, VnodeContent>> vnodes,
@@ -58,13 +58,13 @@ internal static class ReplicaAnnouncements
         );
 
     /// <summary>
-    /// Parses an announcement received directly from its author. Returns null if it fails verification or exceeds a limit. The announcement is treated as
-    /// current regardless of the author's clock.
+    /// Parses an announcement received directly from its author. Returns null if the announcement fails verification or exceeds a limit. Its timestamp is not
+    /// checked, so the announcement is accepted even if the author's clock is wrong.
     /// </summary>
     public static ReplicaAnnouncement? OpenDirect(PeerId peer, ReadOnlyMemory<byte> data, DateTimeOffset now) =>
         data.Length <= MaxBytes && SignedEnvelope.OpenAsSigned(data, out _) is { } envelope && envelope.Author == peer ? Read(envelope, now) : null;
 
-    /// <summary>Parses an announcement received through gossip. Old announcements are rejected, because their author may have left.</summary>
+    /// <summary>Parses an announcement received through gossip. Old announcements are rejected, because their author may have left the network.</summary>
     private static ReplicaAnnouncement? OpenGossiped(ReadOnlyMemory<byte> data, DateTimeOffset now) =>
         data.Length <= MaxBytes
         && SignedEnvelope.Open(data, now, out _) is { } envelope

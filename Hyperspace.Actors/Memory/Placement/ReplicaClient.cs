@@ -7,7 +7,9 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>The RPC client for peers that host vnode replicas. Failures are returned as values, so that the caller can try another replica.</summary>
+/// <summary>
+/// The RPC client for peers that host replicas of the distributed memory. Failures are returned instead of thrown, so that the caller can try another replica.
+/// </summary>
 /// <param name="rpc">The RPC service.</param>
 internal sealed class ReplicaClient(IRpc rpc)
 {
@@ -18,7 +20,10 @@ internal sealed class ReplicaClient(IRpc rpc)
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Stores records of one vnode on a peer. Returns null once the records are on that peer's disk, or a refusal if they were not stored.</summary>
+    /// <summary>
+    /// Asks a peer to store records that all belong to one partition (vnode). Returns null once the records are on that peer's disk, or a refusal if they were
+    /// not stored.
+    /// </summary>
     public async Task<Refusal?> PutAsync(PeerId peer, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
     {
         foreach (var batch in SplitIntoBatches(records))
@@ -53,7 +58,7 @@ internal sealed class ReplicaClient(IRpc rpc)
         return missing;
     }
 
-    /// <summary>Searches a peer's vnodes. Returns null if the call fails.</summary>
+    /// <summary>Searches the notes in the partitions (vnodes) that a peer hosts. Returns null if the call fails.</summary>
     public async Task<MemoryRecallReply?> RecallAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
         (await CallAsync(peer, RpcMethods.MemoryRecall, request, MemoryRecallReply.Parser, cancellationToken).ConfigureAwait(false)).Reply;
 
@@ -69,7 +74,7 @@ internal sealed class ReplicaClient(IRpc rpc)
         return reply?.Envelopes.Count > 0 ? reply.Envelopes[0].Memory : null;
     }
 
-    /// <summary>Asks another peer for all records that this peer authored. If a call fails, returns the records received so far.</summary>
+    /// <summary>Asks a remote peer for all records that the local peer authored. If a call fails, returns the records received so far.</summary>
     public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> GetAuthoredRecordsAsync(PeerId peer, CancellationToken cancellationToken)
     {
         var (records, request, bytes) = (new List<ReadOnlyMemory<byte>>(), new MemoryOwnRequest(), 0L);
@@ -89,7 +94,7 @@ internal sealed class ReplicaClient(IRpc rpc)
         return records;
     }
 
-    /// <summary>Fetches a peer's announcement of the vnodes that it hosts. Returns null if the call fails.</summary>
+    /// <summary>Fetches a peer's announcement of the partitions (vnodes) that it hosts. Returns null if the call fails.</summary>
     public async Task<ReadOnlyMemory<byte>?> GetAnnouncementAsync(PeerId peer, CancellationToken cancellationToken)
     {
         try

@@ -11,12 +11,13 @@ internal sealed record ReplicaPlacement(PeerId LocalPeerId, PlacementRing Ring, 
     private IReadOnlyList<ReplicaQuery>? _initialQueries;
 
     /// <summary>
-    /// Returns the queries that every <see cref="RecallPlan"/> sends first. They are the same for every search, so they are computed once and cached.
+    /// Returns the first round of queries of a <see cref="RecallPlan"/>, which specify the partitions to search on each peer. This round is the same for every
+    /// search, so it is computed once and cached.
     /// </summary>
     public IReadOnlyList<ReplicaQuery> GetInitialQueries(Func<IReadOnlyList<ReplicaQuery>> create) => _initialQueries ??= create();
 }
 
-/// <summary>Holds the current replica placement. This type is thread-safe.</summary>
+/// <summary>Holds the current assignment of the distributed memory's replicas to peers. This type is thread-safe.</summary>
 internal sealed class CurrentPlacement(PeerId self)
 {
     private volatile ReplicaPlacement _placement = new(self, PlacementRing.Empty, ReplicaTable.Empty);

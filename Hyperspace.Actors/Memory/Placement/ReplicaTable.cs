@@ -5,7 +5,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>A summary of the records that a replica has for one vnode.</summary>
+/// <summary>A summary of the records that a replica has for one partition (vnode) of the distributed memory.</summary>
 /// <param name="Count">The number of records.</param>
 /// <param name="Fingerprint">A fingerprint of the record ids.</param>
 internal readonly record struct VnodeContent(int Count, ulong Fingerprint);
@@ -27,7 +27,7 @@ internal sealed record ReplicaPeer(PeerId Peer, string? Range, HybridTime Announ
     public VnodeContent GetContent(int vnode) => Vnodes.GetValueOrDefault(vnode);
 }
 
-/// <summary>An immutable table of the known peers that host vnode replicas.</summary>
+/// <summary>An immutable table of the known peers that host replicas of the distributed memory.</summary>
 /// <param name="Replicas">The replica peers, by peer id.</param>
 internal sealed record ReplicaTable(ImmutableDictionary<PeerId, ReplicaPeer> Replicas)
 {
@@ -37,7 +37,9 @@ internal sealed record ReplicaTable(ImmutableDictionary<PeerId, ReplicaPeer> Rep
     /// <summary>The table with no replica peers.</summary>
     public static ReplicaTable Empty { get; } = new(ImmutableDictionary<PeerId, ReplicaPeer>.Empty);
 
-    /// <summary>Returns the table with an announcement applied, unless the table has a newer announcement from that peer.</summary>
+    /// <summary>
+    /// Returns the table updated with a peer's announcement. The announcement is ignored if the table already has a newer one from the same peer.
+    /// </summary>
     public ReplicaTable With(ReplicaPeer announced)
     {
         if (Replicas.TryGetValue(announced.Peer, out var known) && known.Announced.CompareTo(announced.Announced) >= 0)

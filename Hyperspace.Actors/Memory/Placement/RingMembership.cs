@@ -3,15 +3,16 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Decides which peers are allowed to host vnodes, among those that offer to. This type is immutable.</summary>
+/// <summary>Decides which of the volunteering peers are allowed to host partitions (vnodes) of the distributed memory. This type is immutable.</summary>
 /// <param name="RequiresUptime">Whether only proven peers host vnodes, which is the case when there are enough of them.</param>
 /// <param name="Proven">The peers that have high uptime and an acceptable reputation.</param>
 /// <param name="Excluded">The peers that are excluded for low reputation.</param>
 internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<PeerId> Proven, ImmutableHashSet<PeerId> Excluded)
 {
     /// <summary>
-    /// The number of peers with proven high uptime that must exist before all other peers are excluded from hosting vnodes. With 30 peers, each hosts a tenth
-    /// of all vnodes. If three of them fail simultaneously, the chance of losing data is one in six. With fewer peers, both the load and the risk grow quickly.
+    /// The number of peers with proven high uptime that is needed before only such peers may host partitions (vnodes) of the distributed memory. With 30 peers,
+    /// each hosts a tenth of all partitions. If three of those peers fail simultaneously, the chance of losing data is one in six. With fewer peers, both the
+    /// load and the risk grow quickly.
     /// </summary>
     public const int MinProvenPeers = 30;
 
@@ -27,7 +28,7 @@ internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<Peer
     /// <summary>The membership with no known peers.</summary>
     public static RingMembership Empty { get; } = new(RequiresUptime: false, [], []);
 
-    /// <summary>Recomputes the membership from current uptimes and reputations.</summary>
+    /// <summary>Recomputes which peers may host partitions of the distributed memory, based on their current uptimes and reputations.</summary>
     /// <param name="candidates">The online peers that offer to host vnodes.</param>
     /// <param name="uptimes">The observed uptime of each peer.</param>
     /// <param name="getReputation">Returns a peer's reputation, from 0 to 1.</param>
@@ -40,7 +41,9 @@ internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<Peer
         return new RingMembership(proven.Count >= (RequiresUptime ? MinProvenPeersToContinue : MinProvenPeers), proven, excluded);
     }
 
-    /// <summary>Returns those of the given peers that are allowed to host vnodes, ordered by peer id.</summary>
+    /// <summary>
+    /// Filters the given peers to those that are allowed to host partitions (vnodes) of the distributed memory. The result is ordered by peer id.
+    /// </summary>
     public IReadOnlyList<RingMember> SelectMembers(IEnumerable<RingMember> candidates)
     {
         var members = candidates

@@ -7,8 +7,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>
-/// Stores the observed uptime of replica peers in the data directory. Without this file, they would have to prove their uptime again whenever this peer
-/// restarts.
+/// A file in the data directory that stores the observed uptime of the peers that host replicas. Without this file, those peers would have to prove their
+/// uptime again after every local restart.
 /// </summary>
 /// <param name="dataDirectory">The data directory.</param>
 internal sealed class UptimeFile(string dataDirectory)

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Memory.Placement;
 /// <param name="Online">The part of the observed time during which the peer was online.</param>
 internal readonly record struct Uptime(TimeSpan Observed, TimeSpan Online)
 {
-    /// <summary>The observation window. One week covers working days, nights and a weekend.</summary>
+    /// <summary>The period over which a peer's uptime is measured. One week covers working days, nights and a weekend.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromDays(7);
 
     private const double MinAvailabilityToQualify = 0.8;
@@ -28,13 +28,13 @@ internal readonly record struct Uptime(TimeSpan Observed, TimeSpan Online)
     }
 
     /// <summary>
-    /// Returns whether the peer has been observed for long enough and has high uptime. The threshold is lower for a peer that has already qualified, so that
-    /// vnodes do not move back and forth.
+    /// Returns whether the peer has been observed for long enough and has high uptime. The uptime threshold is lower for a peer that has already qualified.
+    /// This keeps partitions of the distributed memory from moving back and forth between peers.
     /// </summary>
     public bool IsProven(bool wasProven) => Observed >= Probation && Availability >= (wasProven ? MinAvailabilityToRemain : MinAvailabilityToQualify);
 }
 
-/// <summary>The immutable uptimes of this peer and all known replica peers, including offline peers.</summary>
+/// <summary>An immutable record of the uptime of this peer and of all known peers that host replicas, including those that are offline.</summary>
 /// <param name="Peers">The uptime of each peer, by peer id.</param>
 /// <param name="Until">The end of the observed period, or null if this peer has never observed.</param>
 internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTimeOffset? Until)
@@ -55,8 +55,8 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
     public Uptime Get(PeerId peer) => Peers.GetValueOrDefault(peer);
 
     /// <summary>
-    /// Records that this peer started or woke from sleep. The time that it was away counts as its own downtime, and does not count against other peers.
-    /// Observation of other peers resumes once they have had time to announce themselves.
+    /// Records that the local peer started or woke from sleep. The time that it was away counts as downtime for the local peer only. Tracking of other peers'
+    /// uptime resumes after a delay, which gives them time to announce themselves.
     /// </summary>
     public Uptimes Resume(PeerId self, DateTimeOffset now, TimeSpan maxAbsence)
     {

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="Removed">The ids of the notes to delete.</param>
 internal sealed record MemoryChange(int? Vnode, IReadOnlyList<SignedEnvelope> Added, IReadOnlyList<string> Removed);
 
-/// <summary>Additional storage quota for an author, beyond the free quota.</summary>
+/// <summary>Extra storage space that this peer grants to one author of notes, in addition to the free quota.</summary>
 /// <param name="Author">The author's peer id.</param>
 /// <param name="Bytes">The additional quota, in bytes.</param>
 /// <param name="Until">The time until which new notes can use the quota. Notes that are already stored remain after that time.</param>
@@ -19,25 +19,34 @@ internal sealed record StorageGrant(string Author, long Bytes, DateTimeOffset Un
 internal interface INoteStore
 {
     /// <summary>
-    /// Writes a change. Changes are applied in call order. The task completes once the change is on disk and, if the peer has a database, in that database too.
+    /// Writes a change. Changes are applied in call order. The task completes once the change is on disk. If the peer uses PostgreSQL, the task also waits
+    /// until the change is stored there.
     /// </summary>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The change was not written, for example because the disk is full.</exception>
     /// <exception cref="Configuration.DatabaseException">The change was written to the local file but not yet to the peer's database.</exception>
     Task WriteAsync(MemoryChange change);
 
-    /// <summary>Loads all records of a vnode, or this peer's own records if the vnode is null.</summary>
+    /// <summary>Loads all records of a vnode (a partition of the distributed memory). If the vnode is null, loads this peer's own records.</summary>
     IReadOnlyList<SignedEnvelope> Load(int? vnode);
 
-    /// <summary>Returns records by id from a vnode, or from this peer's own records if the vnode is null. Missing records are omitted.</summary>
+    /// <summary>
+    /// Returns the records with the given ids from a vnode (a storage partition). If the vnode is null, looks among this peer's own records. Missing records
+    /// are omitted.
+    /// </summary>
     IReadOnlyList<SignedEnvelope> Find(int? vnode, IReadOnlyList<string> ids);
 
-    /// <summary>Returns records by vnode and id, up to a total size. Missing records and records beyond the size limit are omitted.</summary>
+    /// <summary>
+    /// Looks up records by vnode (storage partition) and id, until a total size is reached. Missing records and records beyond the size limit are omitted.
+    /// </summary>
     IReadOnlyDictionary<string, SignedEnvelope> Find(IEnumerable<(int Vnode, string Id)> records, int maxBytes);
 
-    /// <summary>Returns the number of stored bytes for each hosted vnode and author.</summary>
+    /// <summary>Returns how many bytes each author uses in each vnode (storage partition) that this peer hosts.</summary>
     IReadOnlyList<(int Vnode, string Author, long Bytes)> GetUsage();
 
-    /// <summary>Returns a page of about 256 KiB of an author's hosted records, ordered by vnode and id.</summary>
+    /// <summary>
+    /// Returns one page, about 256 KiB, of the records that this peer stores for an author. The records are ordered by vnode (storage partition) and then by
+    /// id.
+    /// </summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="vnode">The vnode to start at.</param>
     /// <param name="after">The id to start after within that vnode, or an empty string to start at the first record.</param>
@@ -49,6 +58,6 @@ internal interface INoteStore
     /// <summary>Returns the stored quota grants, some of which may have expired.</summary>
     IReadOnlyList<StorageGrant> GetGrants();
 
-    /// <summary>Deletes all records of a vnode that has been handed off to other peers.</summary>
+    /// <summary>Deletes all records of a vnode (a storage partition) that has moved to other peers.</summary>
     Task DropAsync(int vnode);
 }

@@ -5,7 +5,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>A verified record of the distributed memory. A record contains a note, deletes notes, or marks a note as replaced.</summary>
+/// <summary>
+/// A verified record in the note store that is distributed across peers. A record contains a note, deletes notes, or marks a note as replaced.
+/// </summary>
 /// <param name="Envelope">The signed envelope.</param>
 /// <param name="Scope">The scope that the record belongs to.</param>
 internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope)

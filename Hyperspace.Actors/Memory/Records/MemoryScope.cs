@@ -6,8 +6,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Memory.Records;
 
 /// <summary>
-/// Identifies the notes that one author wrote in one session. These notes are stored together on one vnode, because a note's search score also depends on the
-/// notes before and after it.
+/// Identifies the notes that one author wrote in one session. These notes are stored in the same partition (vnode), because a note's search score also depends
+/// on the notes before and after it.
 /// </summary>
 /// <param name="Author">The author's peer id.</param>
 /// <param name="Key">The scope key, as 32 lowercase hex digits.</param>
@@ -21,7 +21,9 @@ internal readonly record struct MemoryScope(string Author, string Key)
     /// <summary>The vnode that stores the scope's notes.</summary>
     public int Vnode => GetVnode(Convert.FromHexString(Key));
 
-    /// <summary>Returns the scope (the storage group) of a session's shared notes. Any peer can derive this scope from the author and session id.</summary>
+    /// <summary>
+    /// Returns the scope under which a session's shared notes are stored together. Any peer can derive this scope from the author and session id.
+    /// </summary>
     public static MemoryScope ForSharedNotes(string author, SessionId session) =>
         new(author, Convert.ToHexStringLower(SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes(author + "\n" + session.Value)]), 0, KeyBytes));
 
@@ -30,8 +32,8 @@ internal readonly record struct MemoryScope(string Author, string Key)
 }
 
 /// <summary>
-/// Formats and parses the note ids used in the API. An id is the vnode (3 hex digits) followed by the envelope id (64 hex digits), so a note can be located
-/// from its id.
+/// Formats and parses the note ids used in the API. An id consists of the note's storage partition, or vnode (3 hex digits), followed by the id of its signed
+/// envelope (64 hex digits). A note can therefore be located from its id alone.
 /// </summary>
 internal static class NoteId
 {
@@ -41,7 +43,7 @@ internal static class NoteId
     /// <summary>Formats the note id for an envelope on a vnode.</summary>
     public static string Format(int vnode, string envelopeId) => vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
 
-    /// <summary>Parses a note id into its vnode and envelope id. Returns null if the id is invalid.</summary>
+    /// <summary>Splits a note id into the note's storage partition (vnode) and the id of its signed envelope. Returns null if the note id is invalid.</summary>
     public static (int Vnode, string EnvelopeId)? Parse(string id) =>
         id.Length == Length && id.All(char.IsAsciiHexDigitLower) && Convert.ToInt32(id[..VnodeDigits], 16) is var vnode and < MemoryLimits.VnodeCount
             ? (vnode, id[VnodeDigits..])

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="Removed">The notes that the record deleted.</param>
 internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Removed)
 {
-    /// <summary>The result with no changes, for a record that already exists or was deleted before it arrived.</summary>
+    /// <summary>The result when adding a record changes nothing. Either the record already exists, or a deletion of that record was received first.</summary>
     public static MemorySetAddResult None { get; } = new(false, []);
 }
 

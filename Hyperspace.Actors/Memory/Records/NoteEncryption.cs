@@ -65,7 +65,7 @@ internal sealed class NoteEncryption : IDisposable
     }
 
     /// <summary>
-    /// Returns the scope (the storage group) of a session's private notes. Without the encryption key, the session cannot be identified from the scope.
+    /// Returns the scope under which a session's private notes are stored together. The scope reveals the session only to someone who has the encryption key.
     /// </summary>
     public MemoryScope GetScope(string author, SessionId session) =>
         new(author, Convert.ToHexStringLower(HMACSHA256.HashData(_secret.Bytes, Encoding.UTF8.GetBytes("scope\n" + session.Value)), 0, MemoryScope.KeyBytes));

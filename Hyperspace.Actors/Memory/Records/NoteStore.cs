@@ -63,7 +63,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         _writeLoop = Task.Run(WriteAllAsync);
     }
 
-    /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables are mirrored.</summary>
+    /// <summary>The tables that are copied to PostgreSQL if the peer uses it. These are all tables of this store.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["records", "grants"]);
 
     /// <inheritdoc/>
@@ -249,8 +249,8 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies changes that are stored in a legacy format. An older version acknowledged these changes, but they are missing from its saved copy of the SQLite
-    /// file.
+    /// Applies changes left by an older version of Hyperspace, which saved copies of the whole SQLite file. That version acknowledged these changes after
+    /// saving its last copy, so the file lacks them.
     /// </summary>
     private void Replay(IReadOnlyList<byte[]> late)
     {

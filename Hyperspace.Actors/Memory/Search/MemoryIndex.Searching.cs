@@ -32,14 +32,14 @@ internal sealed partial class MemoryIndex
     // One entry for each posting counted in the current query.
     private readonly List<(int Scope, int Term, int Count)> _scopeTermCounts = [];
 
-    /// <summary>Searches all vnodes for notes that contain any of the query's terms.</summary>
+    /// <summary>Searches all partitions (vnodes) of the index for notes that contain any of the query's terms.</summary>
     /// <param name="terms">The query's terms.</param>
     /// <param name="filter">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
     /// <param name="limit">The maximum number of candidates.</param>
     public RecallResult Search(IReadOnlyList<uint> terms, Func<NoteInfo, bool> filter, int limit) =>
         Search(terms, QueriedVnodes.All, filter, limit, CancellationToken.None);
 
-    /// <summary>Searches the given vnodes for notes that contain any of the query's terms.</summary>
+    /// <summary>Searches the given partitions (vnodes) of the index for notes that contain any of the query's terms.</summary>
     /// <param name="terms">The query's terms.</param>
     /// <param name="vnodes">The vnodes to search.</param>
     /// <param name="filter">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
@@ -103,8 +103,8 @@ internal sealed partial class MemoryIndex
     }
 
     /// <summary>
-    /// Adds one query term's contribution to the scores. Returns how many notes and how many sessions contain the term. Vnodes whose statistics another replica
-    /// reports are excluded from these two counts.
+    /// Adds one query term's contribution to the scores. Returns how many notes and how many sessions contain the term. These two counts leave out the
+    /// partitions (vnodes) that another peer counts for the same search.
     /// </summary>
     private (int Notes, int Scopes) AddTerm(List<ArraySegment<ulong>> postings, int term, QueriedVnodes vnodes)
     {
@@ -144,8 +144,8 @@ internal sealed partial class MemoryIndex
     }
 
     /// <summary>
-    /// Adds one note's occurrences of a term to the scores of that note, its adjacent notes and its session. Returns how many of those notes and sessions
-    /// matched the term for the first time.
+    /// Adds the occurrences of a term in one note to the scores of that note, the adjacent notes and the note's session. Returns how many of these notes and
+    /// sessions had no earlier match for the term.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private (int Notes, int Scopes) AddPosting(ulong posting, int term, Span<Entry> entries)
@@ -233,7 +233,7 @@ internal sealed partial class MemoryIndex
         return candidates;
     }
 
-    /// <summary>Returns a term's frequency in a note, including the weighted contribution of adjacent notes.</summary>
+    /// <summary>Returns how often a term occurs in a note. Occurrences in nearby notes are included with a weight.</summary>
     private float GetFrequency(List<ArraySegment<ulong>> postings, int number)
     {
         var entry = _entries[number];

@@ -4,9 +4,9 @@ using Hyperspace.Actors.Memory.Records;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>
-/// A thread-safe full-text index of the notes of many vnodes. A note is scored mainly by its own words (BM25). The words of adjacent notes in the same session
-/// count less, and those of the whole session count slightly. These surrounding notes supply context, such as what a pronoun refers to. A note that follows a
-/// question inherits all words of that question. The weights were tuned on the LoCoMo benchmark (docs/benchmarks.md).
+/// A thread-safe full-text index of the notes in many storage partitions (vnodes). A note is scored mainly by its own words (BM25). The words of adjacent notes
+/// in the same session count less, and those of the whole session count slightly. These surrounding notes supply context, such as what a pronoun refers to. If
+/// a note follows a question, the words of the question count as if they were in the note. The weights were tuned on the LoCoMo benchmark (docs/benchmarks.md).
 /// </summary>
 internal sealed partial class MemoryIndex
 {
@@ -34,8 +34,8 @@ internal sealed partial class MemoryIndex
     private int _removed;
 
     /// <summary>
-    /// Adds the notes of one vnode, sorted by session and position. Consecutive notes are then adjacent in memory, so searches are faster than if the notes
-    /// were added individually.
+    /// Adds the notes of one storage partition (vnode), sorted by session and position. Consecutive notes are then adjacent in memory, so searches are faster
+    /// than if the notes were added individually.
     /// </summary>
     public void AddAll(IEnumerable<(NoteInfo Note, WordCounts Words)> notes)
     {
@@ -262,8 +262,8 @@ internal sealed partial class MemoryIndex
         public int Number { get; set; }
 
         /// <summary>
-        /// The index numbers of the session's notes, ordered by sequence number and then by id. Two notes can have the same sequence number if their author
-        /// lost its disk.
+        /// The numbers that identify the session's notes within the index. They are ordered by each note's sequence number and then by its id. The id breaks
+        /// ties, because an author that lost its stored data can reuse a sequence number.
         /// </summary>
         public SortedList<(ulong Seq, string Id), int> Numbers { get; } = new(SequenceComparer);
 

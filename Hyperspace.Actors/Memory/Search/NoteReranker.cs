@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Memory;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>
-/// Reranks keyword search results with the configured embedding model. A search waits only briefly for the model. Notes that are not embedded in time are
-/// ranked by keywords, and their embeddings are cached for later queries. This type is thread-safe.
+/// Reranks keyword search results with the configured embedding model. A search waits only briefly for the model. If a note's embedding is not ready in time,
+/// the note is ranked by keywords alone. The embedding is still cached for later queries. This type is thread-safe.
 /// </summary>
 /// <param name="model">The embedding model.</param>
 /// <param name="time">The time source.</param>

@@ -27,6 +27,6 @@ internal sealed class QueriedVnodes
     /// <summary>Returns whether a vnode is searched.</summary>
     public bool IsSearched(int vnode) => _searched[vnode];
 
-    /// <summary>Returns whether a vnode's notes are included in the BM25 statistics of the result.</summary>
+    /// <summary>Returns whether the notes in a vnode (a storage partition) count toward the BM25 statistics of the search result.</summary>
     public bool IsCounted(int vnode) => _counted[vnode];
 }

@@ -77,7 +77,7 @@ internal sealed record Candidate(string Id, float[] Frequencies, int Length, flo
     /// <summary>The id of the note that replaces this note, or null if it was not replaced.</summary>
     public string? ReplacedBy { get; init; }
 
-    /// <summary>The note's metadata if it was found locally, or null if another peer found it.</summary>
+    /// <summary>The note's metadata, or null if another peer found the note.</summary>
     public NoteInfo? Note { get; init; }
 }
 
@@ -94,13 +94,14 @@ internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes,
     private const double ScopeWeight = 0.4;
 
     /// <summary>
-    /// Combines a note's own score with the score of its whole session. The inputs must be relative to the best note score and the best session score,
-    /// respectively.
+    /// Combines a note's own score with the score of its whole session. Pass the note's score as a fraction of the best note score, and the session's score as
+    /// a fraction of the best session score.
     /// </summary>
     public static double CombineScores(double item, double scope, bool isQuestion) => (item + (ScopeWeight * scope)) * (isQuestion ? QuestionWeight : 1);
 
     /// <summary>
-    /// Returns the lowest score that a note needs by itself to reach the given combined score. Assumes that the note's session has the best possible score.
+    /// Returns the lowest score that a note needs in order to reach the given total once its session's score is added. Assumes that the session has the best
+    /// possible score.
     /// </summary>
     public static double GetMinItemScore(double score) => score - ScopeWeight;
 
@@ -121,9 +122,9 @@ internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes,
         );
 
     /// <summary>
-    /// Returns the top candidates, best first. The best candidate's score is the fraction of the query terms that it contains. Terms that occur only in
-    /// adjacent notes count partially. The other scores are relative to the best score. A score of 1 means that every term matched, and a low top score means
-    /// that no note matches well.
+    /// Returns the top candidates, best first. The best candidate's score is the fraction of the query terms that it contains. A term that occurs only in an
+    /// adjacent note counts partially. The scores of the other candidates are scaled relative to the best one. A score of 1 means that every term matched, and
+    /// a low top score means that no note matches well.
     /// </summary>
     public IReadOnlyList<(Candidate Candidate, double Score)> Rank(int limit)
     {

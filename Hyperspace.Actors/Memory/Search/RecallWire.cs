@@ -16,7 +16,10 @@ internal static class RecallWire
             WithTerm = { counts.DocumentFrequencies.Select(count => (uint)count) },
         };
 
-    /// <summary>Converts a search candidate to its wire message. The signed note is included only if an envelope is passed.</summary>
+    /// <summary>
+    /// Converts a search candidate to the message that is sent to another peer. The message includes the signed note only if the caller passes the note's
+    /// envelope.
+    /// </summary>
     public static MemoryCandidate Write(Candidate candidate, SignedEnvelope? envelope) =>
         new()
         {
@@ -36,7 +39,9 @@ internal static class RecallWire
             ? new DocumentCounts(counts.Count, (long)Math.Min(counts.Length, long.MaxValue / 1024), [.. counts.WithTerm.Select(count => (long)count)])
             : null;
 
-    /// <summary>Parses a peer's candidate. Returns null if it is malformed or does not have one frequency per query term.</summary>
+    /// <summary>
+    /// Parses a search candidate received from another peer. Returns null if the candidate is malformed or does not have one frequency per query term.
+    /// </summary>
     public static Candidate? Read(MemoryCandidate candidate, int terms) =>
         candidate.Id.Length == 32
         && candidate.Frequencies.Count == terms

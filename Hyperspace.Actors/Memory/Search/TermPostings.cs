@@ -27,7 +27,7 @@ internal sealed class TermPostings
     /// <summary>Returns the item number of a posting.</summary>
     public static int GetItem(ulong posting) => (int)((uint)posting >> CountBits);
 
-    /// <summary>Returns the term frequency of a posting, which is capped at 31.</summary>
+    /// <summary>Returns the term frequency that is stored in a posting. The frequency is capped at 31.</summary>
     public static int GetFrequency(ulong posting) => (int)(posting & MaxCount);
 
     /// <summary>Looks up an item in the postings of one term. Returns the term's frequency in that item, or 0 if the item is not found.</summary>

@@ -5,8 +5,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Holds the records that this peer hosts as a replica, and their full-text index. Each <see cref="MemoryShardActor"/> loads the records of one vnode. All
-/// vnodes share one index, because a query covers hundreds of vnodes. Searches run outside the actors, on the caller's thread.
+/// Holds the replicated note records that this peer hosts, and their full-text index. The records are divided into partitions called vnodes, and each
+/// <see cref="MemoryShardActor"/> loads one vnode. All vnodes share one index, because a query covers hundreds of them. Searches run outside the actors, on the
+/// caller's thread.
 /// </summary>
 /// <param name="store">The store that holds the records' bytes.</param>
 /// <param name="time">The time source.</param>
@@ -20,10 +21,10 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
     /// <summary>The full-text index of all hosted vnodes.</summary>
     public MemoryIndex Index { get; } = new();
 
-    /// <summary>Registers the records that a shard has loaded, so that searches use them.</summary>
+    /// <summary>Makes the records of one vnode (a storage partition) available to searches, after its actor has loaded them.</summary>
     public void Open(int vnode, MemorySet records) => Volatile.Write(ref _records[vnode], records);
 
-    /// <summary>Searches the hosted vnodes and returns the top notes as a wire reply.</summary>
+    /// <summary>Searches the notes that this peer hosts and returns the best matches as a reply message.</summary>
     /// <param name="request">The search request.</param>
     /// <param name="cancellationToken">A token that is canceled when the caller stops waiting.</param>
     public MemoryRecallReply Search(MemoryRecallRequest request, CancellationToken cancellationToken)

@@ -120,7 +120,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Replies to the caller once a write has completed. Until then, the in-memory state is ahead of the disk.</summary>
+    /// <summary>Replies to the caller once a write has completed. Until then, the change exists in memory but not yet on disk.</summary>
     private void ReplyAfterWrite(Task write, IActorRef caller) =>
         AwaitWriteAsync(write)
             .PipeTo(caller, Self, failure: e =>

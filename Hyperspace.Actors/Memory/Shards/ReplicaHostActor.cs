@@ -12,8 +12,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Tracks which peers host which vnodes, and runs a <see cref="MemoryShardActor"/> for each vnode assigned to this peer. The actor instructs these children to
-/// fetch missing records from other replicas, and deletes vnodes that have moved to other peers. It also handles write and sync requests from other peers.
+/// Tracks which peers host which vnodes (partitions of the distributed memory). The actor runs a <see cref="MemoryShardActor"/> for each vnode assigned to this
+/// peer, and instructs these children to fetch missing records from other replicas. It deletes vnodes that have moved to other peers. It also handles write and
+/// sync requests from other peers.
 /// </summary>
 internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
 {
@@ -156,7 +157,9 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
         PullFrom(replica);
     }
 
-    /// <summary>Recomputes replica placement and schedules a fetch of the vnodes newly assigned to this peer.</summary>
+    /// <summary>
+    /// Recomputes which peers host each vnode (storage partition). Then schedules a fetch of the vnodes that are newly assigned to this peer.
+    /// </summary>
     private void UpdatePlacement()
     {
         var candidates = _table.Replicas.Values.Select(replica => new RingMember(replica.Peer, replica.VerifiedRange ?? replica.Range)).ToList();
@@ -184,8 +187,8 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Fetches from another replica the records that this peer should store but lacks. Does nothing while the set of hosting peers is changing. A peer that has
-    /// just joined knows only one other peer at first, so it would otherwise fetch every vnode.
+    /// Asks another replica for the records that this peer should store but lacks. Does nothing while the set of hosting peers is changing. The reason is that
+    /// a peer that has just joined knows only one other peer, and would conclude that it must store everything.
     /// </summary>
     private void PullFrom(ReplicaPeer replica)
     {

@@ -8,19 +8,25 @@ namespace Hyperspace.Actors.Memory.Shards;
 /// <summary>The messages handled by <see cref="ReplicaHostActor"/> and its <see cref="MemoryShardActor"/> children.</summary>
 internal static class ShardMessages
 {
-    /// <summary>Stores records of one vnode. The reply is <c>Done</c> once they are on disk, or a refusal.</summary>
+    /// <summary>
+    /// A message that stores records in one vnode (storage partition). The reply is either <c>Done</c>, sent once the records are on disk, or a refusal.
+    /// </summary>
     public sealed record Put(int Vnode, IReadOnlyList<MemoryRecord> Records);
 
-    /// <summary>Compares a vnode with a neighbor's replica of it. The reply is <see cref="SetSyncReply"/>.</summary>
+    /// <summary>
+    /// A message that compares this peer's copy of a vnode (a storage partition) with a neighbor's copy. The reply is <see cref="SetSyncReply"/>.
+    /// </summary>
     public sealed record Compare(int Vnode, SetSyncRequest Request);
 
-    /// <summary>Asks which of the given record ids are missing from a vnode. The reply is <see cref="MemoryMissingReply"/>.</summary>
+    /// <summary>
+    /// A message that asks which of the given record ids are missing from a vnode (a storage partition). The reply is <see cref="MemoryMissingReply"/>.
+    /// </summary>
     public sealed record FindMissing(int Vnode, MemoryMissingRequest Request);
 
     /// <summary>Instructs a shard to fetch its missing records from another replica.</summary>
     public sealed record Pull(PeerId Peer);
 
-    /// <summary>Instructs a shard to delete its records, because the peers that now host the vnode have all of them.</summary>
+    /// <summary>A message that tells a shard to delete its records, because other peers now host them and have a complete copy.</summary>
     /// <param name="Content">The content that the replicas have. The shard deletes nothing if its own content now differs.</param>
     public sealed record Drop(VnodeContent Content);
 
@@ -30,12 +36,15 @@ internal static class ShardMessages
     /// <param name="Bytes">The change in stored bytes, by author.</param>
     public sealed record Changed(int Vnode, VnodeContent Content, IReadOnlyDictionary<string, long> Bytes);
 
-    /// <summary>A message with another peer's verified announcement of the vnodes that it hosts.</summary>
+    /// <summary>A message with another peer's verified announcement, which lists the vnodes (storage partitions) that the other peer hosts.</summary>
     /// <param name="Replica">The announcing peer and the vnodes that it hosts.</param>
     /// <param name="IsLeaving">Whether the peer has stopped hosting vnodes.</param>
     public sealed record Announced(ReplicaPeer Replica, bool IsLeaving);
 
-    /// <summary>Requests this peer's current announcement of the vnodes that it hosts. The reply is the serialized envelope.</summary>
+    /// <summary>
+    /// A message that requests this peer's current announcement, which lists the vnodes (storage partitions) that this peer hosts. The reply is the serialized
+    /// envelope.
+    /// </summary>
     public sealed record GetAnnouncement
     {
         /// <summary>The singleton instance.</summary>

@@ -5,7 +5,7 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Tracks the storage that each author uses on this replica peer and enforces the per-author and total quotas. This type is not thread-safe and does no I/O.
+/// Tracks how much storage each author's notes use on this peer, and enforces the per-author and total quotas. This type is not thread-safe and does no I/O.
 /// </summary>
 /// <param name="self">The id of this peer.</param>
 /// <param name="options">The memory options that define the quotas.</param>

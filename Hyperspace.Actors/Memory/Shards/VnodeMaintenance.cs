@@ -5,8 +5,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Tracks the content of each vnode that this peer hosts. Decides which vnodes to fetch from other replicas and which to delete. This type is not thread-safe
-/// and does no I/O.
+/// Tracks the content of each vnode (storage partition) that this peer hosts. Decides which vnodes to fetch from other replicas and which to delete. This type
+/// is not thread-safe and does no I/O.
 /// </summary>
 /// <param name="self">The id of this peer.</param>
 /// <param name="random">The random source that samples which busy vnodes are synchronized.</param>
@@ -18,7 +18,9 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
 
     private readonly Dictionary<int, DateTimeOffset> _lastChanged = [];
 
-    /// <summary>The record count and fingerprint of each hosted vnode. The same instance is returned until the content changes.</summary>
+    /// <summary>
+    /// The record count and fingerprint of each vnode (storage partition) that this peer hosts. The same instance is returned until the content changes.
+    /// </summary>
     public ImmutableDictionary<int, VnodeContent> Contents { get; private set; } = ImmutableDictionary<int, VnodeContent>.Empty;
 
     /// <summary>Updates a vnode's content after it is loaded from disk or changed.</summary>
@@ -32,8 +34,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
     }
 
     /// <summary>
-    /// Returns the vnodes that this peer hosts and for which another replica announced different content. A vnode that is receiving writes is returned only
-    /// occasionally. Its replicas always differ, and most of the missing notes are already on their way.
+    /// Returns the vnodes (storage partitions) on this peer whose content differs from what another replica announced. A vnode that is receiving writes is
+    /// returned only occasionally. The copies of such a vnode always differ, and most of the missing notes will arrive without a fetch.
     /// </summary>
     public IReadOnlyList<int> GetVnodesToFetch(ReplicaPeer other, PlacementRing ring, DateTimeOffset now) =>
         [
@@ -44,8 +46,9 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         ];
 
     /// <summary>
-    /// Returns the vnodes that this peer can delete. A vnode qualifies if all its replicas have the same content as this peer, and this peer is neither a
-    /// replica nor a fallback. A fallback peer keeps the vnode, because it would otherwise have to fetch it again whenever a replica goes offline.
+    /// Returns the vnodes (storage partitions) that this peer can delete. A vnode qualifies if all peers assigned to host it have the same content as this
+    /// peer. This peer must also be neither an assigned host nor a fallback host. A fallback host keeps the vnode to avoid fetching it again whenever an
+    /// assigned host goes offline.
     /// </summary>
     public IReadOnlyList<(int Vnode, VnodeContent Content)> GetVnodesToDrop(PlacementRing ring, ReplicaTable table) =>
         [
@@ -62,8 +65,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         ];
 
     /// <summary>
-    /// Returns whether a vnode should be synchronized. Vnodes that this peer hosts only temporarily are also synchronized, because they would otherwise miss
-    /// deletions.
+    /// Returns whether a vnode (a storage partition) should be synchronized with its replicas. This includes vnodes that this peer hosts only temporarily,
+    /// because they would otherwise miss deletions.
     /// </summary>
     private bool ShouldSync(int vnode, PlacementRing ring) => ring.IsReplica(self, vnode) || Contents.ContainsKey(vnode);
 }

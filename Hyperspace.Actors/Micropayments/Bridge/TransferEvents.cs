@@ -17,7 +17,7 @@ internal static class TransferEvents
     /// <summary>A transfer was requested. No step has run yet.</summary>
     internal sealed record Begun(ChannelId ChannelId, ChannelKey ChannelKey, ulong FromChainId, ulong ToChainId, DateTimeOffset At) : ITransferEvent;
 
-    /// <summary>The original channel was closed, and the specified amount was refunded.</summary>
+    /// <summary>The channel on the old chain was closed, and the specified amount was refunded.</summary>
     internal sealed record Closed(ChannelId ChannelId, ulong RefundedMicro) : ITransferEvent;
 
     /// <summary>The payee opened the new channel.</summary>

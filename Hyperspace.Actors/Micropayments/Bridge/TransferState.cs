@@ -26,7 +26,7 @@ internal sealed record TransferState
     public IEnumerable<Transfer> Open => Transfers.Values.Where(transfer => !transfer.IsFinished);
 
     /// <summary>
-    /// Decides whether to start a transfer and returns the event to persist or a refusal. Both are null if the same transfer was already started.
+    /// Decides whether to start a transfer. Returns either the event to persist or a refusal, or neither if the same transfer was already started.
     /// </summary>
     /// <param name="begin">The transfer request.</param>
     /// <param name="channel">The payer's view of the channel, or null if the channel does not exist.</param>
@@ -84,8 +84,8 @@ internal sealed record TransferState
     }
 
     /// <summary>
-    /// Checks this peer's channels to the payee to see whether the transfer's current step is done. Returns the event that records the progress, or null if the
-    /// step still has to be requested.
+    /// Checks whether the transfer's current step is done, based on the state of this peer's channels with the payee. Returns the event that records the
+    /// progress, or null if the step still has to be requested.
     /// </summary>
     /// <param name="transfer">The transfer to evaluate.</param>
     /// <param name="channels">All channels with the transfer's channel key, including closed channels, with the current channel last.</param>

@@ -49,7 +49,7 @@ internal static class CallRefunds
         );
 
     /// <summary>
-    /// Verifies and parses a refund record, regardless of its age. Returns null if the record was not signed by the channel's payee, or if it is for another
+    /// Verifies and parses a refund record, regardless of its age. Returns null if the channel's payee did not sign the record, or if the record is for another
     /// payer or request.
     /// </summary>
     public static CallRefund? Read(ReadOnlyMemory<byte> record, ChannelKey channelKey, PeerId payer, string requestId)

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The fault injection points at which tests crash a process during channel operations. A test covers each point.</summary>
+/// <summary>The fault injection points at which tests crash a process during payment channel operations. Each point is covered by a test.</summary>
 internal static class ChannelFaults
 {
     /// <summary>The fault point after the payee has accepted a channel and before the payer persists the acceptance.</summary>

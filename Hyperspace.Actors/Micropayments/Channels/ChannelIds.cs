@@ -42,8 +42,9 @@ internal static class ChannelIds
     }
 
     /// <summary>
-    /// Creates the salt for a new channel. A channel ID identifies the parties only by wallet address, and several peers can share a wallet. The salt therefore
-    /// includes a hash of the payee's peer ID and the currency. This lets the payer recognize the channel even if it is missing from the payer's journal.
+    /// Creates the salt for a new channel. The salt includes a hash of the payee's peer ID and the currency, so that the payer can recognize a channel that is
+    /// missing from its journal. The channel ID is not enough for this, because it identifies the parties only by wallet address, and several peers can share a
+    /// wallet.
     /// </summary>
     /// <param name="key">The payee and currency of the channel.</param>
     /// <param name="random">At least 12 random bytes. Only the first 12 are used.</param>

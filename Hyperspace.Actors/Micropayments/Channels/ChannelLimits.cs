@@ -10,7 +10,8 @@ internal static class ChannelLimits
     public const int MaxChannels = 10_000;
 
     /// <summary>
-    /// The maximum number of open channels per payer. A payer needs one per currency, and temporarily more while channels with a used-up deposit are closing.
+    /// The maximum number of open channels per payer. A payer normally needs one per currency. It needs more for a short time, while channels that have used up
+    /// their deposit are closing.
     /// </summary>
     public const int MaxChannelsPerPayer = 16;
 
@@ -20,18 +21,20 @@ internal static class ChannelLimits
     /// <summary>The maximum length of a payment memo, in characters.</summary>
     public const int MaxMemoLength = 256;
 
-    /// <summary>The maximum number of payments per channel that can queue behind in-flight vouchers. Further payments fail with RATE_LIMITED.</summary>
+    /// <summary>
+    /// The maximum number of payments per channel that can wait for earlier vouchers to be confirmed. Further payments fail with RATE_LIMITED.
+    /// </summary>
     public const int MaxWaiting = 4096;
 
     /// <summary>
-    /// The maximum number of unpaid requests that a payer can cancel (void) between two vouchers. The limit exists because each voided request adds an event to
-    /// the payee's journal.
+    /// The maximum number of unpaid requests that a payer can void (mark as never to be paid) between one voucher and the next. The limit exists because each
+    /// voided request adds an event to the payee's journal.
     /// </summary>
     public const int MaxVoidedPerVoucher = 1000;
 
     /// <summary>
-    /// The maximum number of refunds that a payer can get within <see cref="RefundWindow"/>. A refund counts toward this limit only if the payer's total
-    /// refunds exceed its total spending on served calls.
+    /// The maximum number of refunds that a payer can get within <see cref="RefundWindow"/>. A refund counts toward this limit only if the payer has been
+    /// refunded more in total than it has paid for successful calls.
     /// </summary>
     public const int RefundsPerWindow = 20;
 
@@ -39,8 +42,8 @@ internal static class ChannelLimits
     public static readonly TimeSpan RefundWindow = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// The maximum number of pending refunds per payee that the channel actor keeps asking about, even after a restart. For any further refunds, only the
-    /// session that paid asks the payee.
+    /// The maximum number of pending refunds, per payee, for which the payer's channel actor polls the payee. This polling continues after a restart. Beyond
+    /// the limit, a refund is polled for only by the session that paid for the call.
     /// </summary>
     public const int MaxAwaitedRefunds = 256;
 
@@ -49,10 +52,10 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxLastPaid = 16;
 
-    /// <summary>The maximum number of calls that a payer asks about in one request when it reconciles its records with the payee's.</summary>
+    /// <summary>The maximum number of calls that a payer can ask about in one request, when it checks its payment records against the payee's.</summary>
     public const int MaxRequestsQueried = 128;
 
-    /// <summary>The maximum number of channels that a payee lists in one response when a payer reconciles its records.</summary>
+    /// <summary>The maximum number of channels that a payee lists in one response, when a payer checks its payment records against the payee's.</summary>
     public const int MaxChannelsReported = 64;
 
     /// <summary>The maximum number of streams per channel that can wait for vouchers. Further streams fail with RATE_LIMITED.</summary>
@@ -77,10 +80,14 @@ internal sealed record PayerTimeouts
     /// <summary>The maximum time that a payment can wait in the queue before it is rejected.</summary>
     public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time to wait for a stream to end before querying the payee. This value is longer than the maximum stream duration.</summary>
+    /// <summary>
+    /// The time that the payer waits for a stream to end before it asks the payee about the payment. This value is longer than the maximum stream duration.
+    /// </summary>
     public TimeSpan StreamTimeout { get; init; } = TimeSpan.FromMinutes(11);
 
-    /// <summary>The time to wait for a sent voucher to be accepted or rejected before asking the payee for its status.</summary>
+    /// <summary>
+    /// The time that the payer waits for a sent voucher to be accepted or rejected. After that, the payer asks the payee for the voucher's status.
+    /// </summary>
     public TimeSpan InFlightTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>The timeout for channel.open and channel.status calls.</summary>

@@ -84,7 +84,8 @@ internal sealed partial class ChannelListActor
     }
 
     /// <summary>
-    /// Returns the amount that this peer owes one of its payers, in micro-units. The debt comes from channels on which this peer pays that payer on credit.
+    /// Returns how much this peer owes a counterparty, in micro-units. A counterparty that pays this peer can also be its payee. The debt is the total that
+    /// this peer has paid the counterparty on credit.
     /// </summary>
     private async Task<ulong> GetAmountOwedAsync(ChannelListState state, string payer, Currency currency)
     {
@@ -97,6 +98,8 @@ internal sealed partial class ChannelListActor
             : 0;
     }
 
-    /// <summary>A message with the amount that this peer owes a payer, together with the pending request to accept that payer's channel.</summary>
+    /// <summary>
+    /// A message with the amount that this peer owes a counterparty. It also carries the pending request to accept an incoming channel from that counterparty.
+    /// </summary>
     private sealed record AmountOwedLoaded(ChannelListCommands.AdmitPayee Admit, ulong Micro);
 }

@@ -8,13 +8,13 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Credit limits of counterparties, and payments that were sent or received outside channels.</content>
 internal sealed partial record ChannelListState
 {
-    /// <summary>The maximum length of a payment reference, in characters.</summary>
+    /// <summary>The maximum length, in characters, of the reference that identifies a payment made outside payment channels.</summary>
     public const int MaxReferenceLength = 128;
 
     private ImmutableDictionary<(string Peer, Currency Currency), ulong> Limits { get; init; } = ImmutableDictionary<(string, Currency), ulong>.Empty;
 
     /// <summary>
-    /// The net amount that each counterparty has paid this peer by means other than channels. Payments made to the counterparty are subtracted.
+    /// The net amount that each counterparty has paid this peer outside payment channels. This peer's own such payments to the counterparty are subtracted.
     /// </summary>
     private ImmutableDictionary<(string Peer, Currency Currency), long> Settled { get; init; } = ImmutableDictionary<(string, Currency), long>.Empty;
 
@@ -39,14 +39,16 @@ internal sealed partial record ChannelListState
     public IEnumerable<ChannelId> GetOpenChannels(string payer) =>
         Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);
 
-    /// <summary>Returns all current and past channels from a payer to this peer in a currency, with open channels first.</summary>
+    /// <summary>Returns all current and past channels over which a payer pays this peer in the specified currency. Open channels come first.</summary>
     public IEnumerable<ChannelId> GetChannels(string payer, Currency currency) =>
         Payees
             .Where(known => known.Value.Payer == payer && known.Value.Credit.Currency == currency)
             .OrderByDescending(known => known.Value.IsOpen)
             .Select(known => known.Key);
 
-    /// <summary>Returns the currencies in which this peer has channels, limits or payments with a counterparty. USDC is always included.</summary>
+    /// <summary>
+    /// Returns the currencies in which this peer has channels, credit limits or recorded payments with a counterparty. USDC is always included.
+    /// </summary>
     public IReadOnlyList<Currency> GetCurrencies(string counterparty) =>
         [
             .. Credit
@@ -66,7 +68,7 @@ internal sealed partial record ChannelListState
             : new ChannelListEvents.CreditLimitSet(set.Counterparty, set.Currency, set.Limit?.MicroUnits);
 
     /// <summary>
-    /// Validates a payment that was made by means other than a channel. Returns the event to persist or a refusal. Both are null if the payment was already
+    /// Validates a payment that was made outside payment channels. Returns either the event to persist or a refusal, or neither if the payment was already
     /// recorded.
     /// </summary>
     public (ChannelListEvents.ExternalPaymentRecorded? Event, Refusal? Refusal) Decide(CreditCommands.RecordPayment record)

@@ -39,7 +39,8 @@ internal sealed partial record ChannelListState
     public ImmutableHashSet<ChannelKey> PayerKeys { get; init; } = [];
 
     /// <summary>
-    /// The incoming channels, each with the amount that it counts against its payer's credit limit. For a closed channel, only the amount still owed counts.
+    /// The incoming channels. Each entry holds the part of the payer's credit limit that the channel uses. A closed channel uses only the amount that is still
+    /// owed.
     /// </summary>
     private ImmutableDictionary<ChannelId, (string Payer, Amount Credit, bool IsOpen)> Payees { get; init; } =
         ImmutableDictionary<ChannelId, (string, Amount, bool)>.Empty;
@@ -50,7 +51,8 @@ internal sealed partial record ChannelListState
     public IEnumerable<ChannelId> PayeeIds => Payees.Keys;
 
     /// <summary>
-    /// Decides whether to list an outgoing channel and returns the event to persist or a refusal. Both are null if the channel is already listed.
+    /// Decides whether to add an outgoing channel to the channel list. Returns either the event to persist or a refusal, or neither if the channel is already
+    /// in the list.
     /// </summary>
     public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AddPayer list) =>
         list switch
@@ -64,8 +66,8 @@ internal sealed partial record ChannelListState
         };
 
     /// <summary>
-    /// Decides whether to accept an incoming channel, or a higher deposit for an existing one. A payer's deposits that are not held in an escrow cannot exceed
-    /// its credit limit in total. Returns the event to persist or a refusal. Both are null if nothing changes.
+    /// Decides whether to accept an incoming channel, or a higher deposit for an existing one. Deposits that are not held in an escrow are made on credit, so
+    /// their total cannot exceed the payer's credit limit. Returns either the event to persist or a refusal, or neither if nothing changes.
     /// </summary>
     /// <param name="admit">The channel to admit.</param>
     /// <param name="defaultLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>

@@ -43,8 +43,8 @@ internal sealed partial class ChannelRpc
     }
 
     /// <summary>
-    /// Adds information to the reply that may be missing from the payer's journal: the status of its requests, and its channels. The requests are handled
-    /// first, so that the reported channel balances include their cost.
+    /// Adds the payer's channels and the status of its requests to the reply, because the payer's journal may lack this information. The requests are resolved
+    /// first, so that the reported channel balances include the cost of those requests.
     /// </summary>
     private async Task AddChannelsAsync(
         ChannelTermsReply reply,

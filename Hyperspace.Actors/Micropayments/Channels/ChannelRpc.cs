@@ -40,7 +40,7 @@ internal sealed partial class ChannelRpc(
         Serve(rpc, RpcMethods.ChannelClose, CloseChannel.Parser, CloseAsync);
     }
 
-    /// <summary>Converts a channel view to the status message that is sent to the payer.</summary>
+    /// <summary>Converts the payee's view of a channel to the status message that is sent to the payer.</summary>
     public static ChannelStanding ToStanding(PayeeChannelView view) =>
         new()
         {
@@ -104,7 +104,7 @@ internal sealed partial class ChannelRpc(
         return result.Value ?? throw Unexpected(result);
     }
 
-    /// <summary>Returns the channel's <see cref="ChannelStanding"/>, or the channel actor's refusal if the query failed.</summary>
+    /// <summary>Returns the channel's status as a <see cref="ChannelStanding"/>. If the query fails, returns the channel actor's refusal.</summary>
     private async Task<Reply<ChannelStanding>> FindStatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         var id = ParseChannelId(query.ChannelId);
@@ -120,8 +120,8 @@ internal sealed partial class ChannelRpc(
     }
 
     /// <summary>
-    /// Refunds a paid call that was interrupted when this peer's process stopped. The call is treated as failed, because a payer asks about a call only if it
-    /// received no result.
+    /// Refunds a paid call that was interrupted when this peer's process stopped. The payer has asked for the call's status, which it does only if it received
+    /// no result. The call is therefore treated as failed.
     /// </summary>
     private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {

@@ -76,8 +76,8 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
         RunAsync($"close-{ChannelIds.ToId(channelId)}{(attempt > 1 ? $"-{attempt}" : "")}", terms, EscrowCalls.Close(channelId, finalMicro, signature.Span));
 
     /// <summary>
-    /// Reads a channel from the escrow. The channel's terms must be well-formed. The result is null if the channel does not exist or uses an escrow that this
-    /// peer is not configured for. Returns a refusal if the chain cannot be queried.
+    /// Reads a channel's state from the escrow contract. The channel's terms must be well-formed. The result is null if the channel does not exist, or if its
+    /// escrow is not in this peer's configuration. Returns a refusal if the chain cannot be queried.
     /// </summary>
     public async Task<(EscrowChannel? Held, Refusal? Refusal)> ReadAsync(ChannelTerms terms, CancellationToken deadline)
     {

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Builds the payment terms that this peer accepts. A payer can either deposit funds in an escrow or pay on credit, up to its credit limit. If a chain is
-/// configured, the terms name that chain, so that debts can be settled there.
+/// Builds the payment terms that this peer accepts. A payer can either deposit funds in an escrow or pay on credit, up to its credit limit. If a blockchain is
+/// configured, the terms name it, so that debts can be settled on that chain.
 /// </summary>
 internal static class MutualCredit
 {
@@ -18,8 +18,8 @@ internal static class MutualCredit
     private static readonly ByteString Escrow = ByteString.CopyFrom(SHA256.HashData("hyperspace mutual credit"u8)[..20]);
 
     /// <summary>
-    /// Returns this peer's preferred payment terms. These use the first chain that has an escrow. If there is no such chain, the terms are for paying on
-    /// credit, off chain.
+    /// Returns this peer's preferred payment terms, which use the first configured chain that has an escrow. If there is no such chain, returns the terms for
+    /// paying on credit, off chain.
     /// </summary>
     public static PaymentTerms GetTerms(PeerIdentity identity, PeerOptions options) => GetAllTerms(identity, options)[0];
 
@@ -38,7 +38,7 @@ internal static class MutualCredit
         return [.. options.Chains.Where(chain => chain.Escrow is not null).Select(chain => GetTerms(credit, chain, chain.Escrow!.Value)), credit];
     }
 
-    /// <summary>Returns a copy of the payment terms that uses the specified chain's token and escrow.</summary>
+    /// <summary>Returns a copy of the payment terms, changed to use the token and escrow of the specified chain.</summary>
     public static PaymentTerms GetTerms(PaymentTerms baseTerms, ChainOptions chain, ReadOnlyMemory<byte> escrow) =>
         new(baseTerms)
         {

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// A counterparty's credit limit and net debt, in micro-units of one currency. Debts in opposite directions cancel out, so two peers that pay each other free
-/// up their credit.
+/// A counterparty's credit limit and net debt, in micro-units of one currency. Debts in opposite directions cancel out. When two peers pay each other, both
+/// therefore regain credit.
 /// </summary>
 /// <param name="LimitMicro">The maximum amount that the counterparty can owe.</param>
 /// <param name="PositionMicro">The balance of the counterparty's account: positive if it owes this peer, negative if this peer owes it.</param>

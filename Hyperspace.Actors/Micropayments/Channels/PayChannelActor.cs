@@ -68,10 +68,10 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     protected override object WriteFailedReply => JournalRefusals.Payments;
 
-    /// <summary>The state after all commands handled so far. The state can include events that are not persisted yet.</summary>
+    /// <summary>The channel's state, including the effects of every command handled so far. Some of these effects may not be persisted yet.</summary>
     protected TState State { get; private set; }
 
-    /// <summary>Whether the channel has no pending work. The actor is not passivated while this is false.</summary>
+    /// <summary>Whether the channel has no pending work. The actor can be passivated only while this is true.</summary>
     protected virtual bool IsIdle => true;
 
     /// <summary>The number of requests that the state tracks.</summary>

@@ -10,7 +10,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Opens, tops up and closes the channel. These operations depend on the escrow and the channel list.</summary>
+/// <summary>
+/// The part of the actor that opens, tops up and closes the channel. These operations involve the escrow contract and the actor that tracks all of this peer's
+/// channels.
+/// </summary>
 internal sealed partial class PayeeChannelActor
 {
     private void Open(PayeeChannelCommands.Open open)
@@ -136,8 +139,8 @@ internal sealed partial class PayeeChannelActor
             : State.Decide((PayeeChannelCommands.OpenOnChain)command, FindTerms((PayeeChannelCommands.OpenOnChain)command)!, escrow);
 
     /// <summary>
-    /// Asks the channel list to reserve part of the payer's credit, and then executes the command. The channel list decides because it tracks all of the
-    /// payer's channels.
+    /// Asks the channel list actor to reserve part of the payer's credit, and then executes the command. That actor makes the decision because it tracks all of
+    /// the payer's channels.
     /// </summary>
     private void Admit(object command, PayerId payer, ulong creditMicro, EscrowChannel? escrow)
     {
@@ -215,7 +218,7 @@ internal sealed partial class PayeeChannelActor
         }
     }
 
-    /// <summary>The outcome of the close transaction. A null refusal means that the transaction is final.</summary>
+    /// <summary>A message with the outcome of the transaction that closes the channel. If the refusal is null, the transaction is final.</summary>
     private sealed record CloseTransactionEnded(Refusal? Refusal);
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
@@ -223,6 +226,6 @@ internal sealed partial class PayeeChannelActor
     /// <summary>A message with the channel's state as read from the escrow, together with the command that is waiting for it.</summary>
     private sealed record EscrowRead(object Command, EscrowChannel? Escrow);
 
-    /// <summary>A message indicating that the channel list has approved the command.</summary>
+    /// <summary>A message indicating that the channel list actor has approved a command to open or top up the channel.</summary>
     private sealed record Admitted(object Command, EscrowChannel? Escrow);
 }

@@ -29,7 +29,7 @@ internal static class PayeeChannelEvents
         /// <summary>Whether the voucher paid for a single tool call.</summary>
         public bool ForRun { get; init; }
 
-        /// <summary>The tool that was paid for, or null if there is none or it is unknown.</summary>
+        /// <summary>The tool that was paid for, or null if the payment was not for a tool or the tool is unknown.</summary>
         public string? Tool { get; init; }
     }
 
@@ -43,7 +43,7 @@ internal static class PayeeChannelEvents
     /// <param name="Tool">The tool that produces the stream, or null if unknown.</param>
     public sealed record Metered(string StreamId, ulong AmountMicro, ulong TotalMicro, string? Tool = null);
 
-    /// <summary>The stream's cost was reported to the payer and is now final.</summary>
+    /// <summary>The payee reported a stream's total cost to the payer. The cost can no longer change.</summary>
     /// <param name="StreamId">The stream's request ID.</param>
     public sealed record MeteringEnded(string StreamId);
 
@@ -57,10 +57,10 @@ internal static class PayeeChannelEvents
     /// <summary>A paid request was served.</summary>
     public sealed record Delivered(string RequestId) : CallEnded;
 
-    /// <summary>A request was reported to the payer as unpaid. Any later payment for the request is rejected.</summary>
+    /// <summary>The payee told the payer that a request was not paid. Any later payment for the request is rejected.</summary>
     public sealed record Voided(string RequestId);
 
-    /// <summary>The deposit of a channel that is paid on credit was increased to the specified amount.</summary>
+    /// <summary>The channel's deposit was increased to the specified amount. This event applies to channels that use credit instead of an escrow.</summary>
     public sealed record ToppedUp(ulong DepositMicro);
 
     /// <summary>
@@ -100,7 +100,8 @@ internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, boo
     public ByteString? Refund { get; init; }
 
     /// <summary>
-    /// Whether the request was voided, which means that it was not paid and can never be paid. Only voided requests have a cumulative amount of zero.
+    /// Whether the request was voided, which means that it was not paid and can never be paid. A voided request is recognized by its cumulative voucher amount
+    /// of zero.
     /// </summary>
     public bool IsVoided => CumulativeMicro == 0;
 }

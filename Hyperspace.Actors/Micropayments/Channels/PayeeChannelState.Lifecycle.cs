@@ -83,8 +83,8 @@ internal sealed partial record PayeeChannelState
     }
 
     /// <summary>
-    /// Decides whether to increase the deposit of a channel that is paid on credit. The caller must reserve the credit first. Deposits in an escrow are updated
-    /// by <see cref="Observe"/> instead.
+    /// Decides whether to increase the deposit of a channel that uses credit instead of an escrow. The caller must reserve the credit first. Deposits in an
+    /// escrow are updated by <see cref="Observe"/> instead.
     /// </summary>
     public PayeeDecision Decide(PayeeChannelCommands.TopUp topUp)
     {
@@ -218,8 +218,8 @@ internal sealed partial record PayeeChannelState
     }
 
     /// <summary>
-    /// The minimum amount of the voucher that closes the channel. This is the amount spent or the amount that the escrow has already paid out, whichever is
-    /// greater.
+    /// The minimum amount of the voucher that closes the channel. It is the greater of two amounts: what the payer has spent, and what the escrow has already
+    /// paid out.
     /// </summary>
     public ulong MinFinalMicro => Math.Max(SpentMicro, SettledMicro);
 

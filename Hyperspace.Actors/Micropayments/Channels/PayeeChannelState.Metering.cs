@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Streams that are paid for as they are delivered.</content>
 internal sealed partial record PayeeChannelState
 {
-    /// <summary>The amount that the payer has paid with vouchers but has not spent yet.</summary>
+    /// <summary>The payer's prepaid balance: the part of its accepted vouchers that has not been spent on requests yet.</summary>
     public Amount Balance => ToAmount(AcceptedMicro - SpentMicro);
 
     public PayeeDecision Decide(MeteringCommands.Meter meter)
@@ -59,7 +59,9 @@ internal sealed partial record PayeeChannelState
         return new PayeeDecision(evt, Apply(evt).CreateAcceptedReply(meter.StreamId, repeated: false, wasDelivered: false));
     }
 
-    /// <summary>Returns the reply for a stream that is waiting for a sufficient balance, or null if the stream must keep waiting.</summary>
+    /// <summary>
+    /// Returns the reply for a stream that is paused until the payer's balance is high enough to continue. Returns null if the stream must keep waiting.
+    /// </summary>
     public object? Decide(MeteringCommands.AwaitBalance wait)
     {
         if (Terms is null || wait.PayerId != PayerPeerId)
@@ -72,7 +74,7 @@ internal sealed partial record PayeeChannelState
             : RefuseIfClosed(null)?.Reply;
     }
 
-    /// <summary>Returns the reply for a stream that timed out while waiting for a sufficient balance.</summary>
+    /// <summary>Returns the reply for a stream that timed out while waiting for the payer to increase its balance.</summary>
     public object GetTimeoutReply(MeteringCommands.AwaitBalance wait) =>
         RefuseVoucher(
             null,

@@ -40,6 +40,6 @@ internal sealed partial record PayeeChannelState
             );
     }
 
-    /// <summary>Returns whether the payer's total refunds, including the specified refund, are no more than its total spending on served calls.</summary>
+    /// <summary>Returns whether the payer has paid at least as much for successful calls as it has been refunded, including the specified refund.</summary>
     public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
 }

@@ -52,7 +52,9 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
 
     public int VoidedSinceVoucher { get; init; }
 
-    /// <summary>The amount that the escrow had paid out when it was last read. After the channel is closed, this is the final settled amount.</summary>
+    /// <summary>
+    /// The amount that the escrow has paid out, as of the last time that its state was read. After the channel is closed, this is the final settled amount.
+    /// </summary>
     public ulong SettledMicro { get; init; }
 
     /// <summary>The time at which the payer asked the escrow to close the channel, in Unix seconds, or 0 if it has not asked.</summary>
@@ -60,7 +62,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
 
     public ChannelPhase Phase { get; init; }
 
-    /// <summary>The cumulative amount of the final voucher while the channel is closing.</summary>
+    /// <summary>The cumulative amount of the voucher that closes the channel. The value is set when closing begins.</summary>
     public ulong FinalMicro { get; init; }
 
     public ByteString FinalSignature { get; init; } = ByteString.Empty;

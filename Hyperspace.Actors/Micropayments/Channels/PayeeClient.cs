@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
 {
     /// <summary>
-    /// Requests the payee's payment terms for a chain, or its preferred terms if the chain ID is 0. The request can also ask the payee to list its channels
-    /// with this peer.
+    /// Requests the payee's payment terms for a chain, or the payee's preferred terms if the chain ID is 0. The request can also ask for a list of the channels
+    /// between this peer and the payee.
     /// </summary>
     public Task<(ChannelTermsReply? Reply, string? Failure)> GetTermsAsync(
         string payeePeerId,
@@ -48,7 +48,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
             OpenChannelReply.Parser
         );
 
-    /// <summary>Asks the payee whether a request was paid. If it was not, the payee also rejects any later payment for that request.</summary>
+    /// <summary>Asks the payee whether a request was paid. If the answer is no, the payee will also reject any later payment for that request.</summary>
     public Task<(ChannelStanding? Reply, string? Failure)> GetStatusAsync(string payeePeerId, byte[] channelId, string requestId) =>
         CallAsync(
             payeePeerId,

@@ -205,7 +205,7 @@ internal sealed partial class PayerChannelActor
 
     /// <summary>
     /// Sends the final voucher to the payee. If the payee reports more spending or more refunds than the payer recorded, retries once with the corrected
-    /// amount. Higher spending is accepted only if the payer has already signed a voucher for that much.
+    /// amount. The payer agrees to a higher amount only if it has already signed a voucher for that much.
     /// </summary>
     private async Task<CloseReplied> CallCloseAsync(string payee, EarlierChannel channel)
     {

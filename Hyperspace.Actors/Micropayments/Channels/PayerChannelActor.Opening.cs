@@ -56,7 +56,7 @@ internal sealed partial class PayerChannelActor
             ),
         };
 
-    /// <summary>Tops up the deposit or opens a channel for the first queued payment. Returns a refusal if neither is possible.</summary>
+    /// <summary>Funds the first queued payment, either by topping up the deposit or by opening a channel. Returns a refusal if neither is possible.</summary>
     private Refusal? OpenOrTopUp(PayerChannelCommands.Pay pay, CreditReceived credit)
     {
         var (evt, refusal) = State.DecideOpenOrTopUp(pay, credit.Credit, _payer.Identity.Wallet.Address.Span, _payer.NewSalt(), _payer.DepositMicro);
@@ -79,7 +79,10 @@ internal sealed partial class PayerChannelActor
         return null;
     }
 
-    /// <summary>Finishes an automatic top-up that was started for queued payments. The result is either the channel's updated state or a refusal.</summary>
+    /// <summary>
+    /// Finishes an automatic top-up that was started for queued payments. The argument is the outcome of the top-up: either the channel's updated state or a
+    /// refusal.
+    /// </summary>
     private void CompleteAutoTopUp(object outcome)
     {
         if (_isAutoTopUp)
@@ -224,7 +227,7 @@ internal sealed partial class PayerChannelActor
 
     private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit) : IOpeningResult;
 
-    /// <summary>A message with the payee's answer about how much credit this peer has. The credit is null if the payee does not report it.</summary>
+    /// <summary>A message with the payee's answer about how much credit this peer has with it. The amount is null if the payee did not report one.</summary>
     private sealed record CreditReceived(PeerCredit? Credit) : IOpeningResult;
 
     private sealed record Opened : IOpeningResult;

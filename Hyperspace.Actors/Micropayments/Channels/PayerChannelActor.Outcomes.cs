@@ -10,7 +10,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Determines whether each signed voucher was accepted, either from the caller's report or by asking the payee.</summary>
+/// <summary>
+/// The part of the actor that finds out whether the payee accepted each signed voucher. Either the component that sent the voucher reports the outcome, or the
+/// actor asks the payee.
+/// </summary>
 internal sealed partial class PayerChannelActor
 {
     private void ReportOutcome(PayerChannelCommands.ReportOutcome report)
@@ -88,7 +91,8 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// Starts polling the payee to learn whether a call was refunded. The session that paid also polls, but it stops when it is unloaded from memory.
+    /// Starts polling the payee to learn whether a call was refunded. The session that paid for the call polls too, but only as long as that session is loaded
+    /// in memory.
     /// </summary>
     private void AwaitRefund(string requestId, SessionId? sessionId)
     {
@@ -260,8 +264,8 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// Notifies the session that paid for a call of its refund, unless a caller is already waiting for the refund. The session then does not have to wait for
-    /// its next poll.
+    /// Reports a refund to the session that paid for the call, so that the session does not have to wait for its next poll. Does nothing if a caller is already
+    /// waiting for the outcome of that call.
     /// </summary>
     private void NotifySession(PayerChannelEvents.Refunded refunded)
     {
@@ -331,7 +335,10 @@ internal sealed partial class PayerChannelActor
 
     private PaymentStatus UnknownStatus(string requestId) => new(requestId, PaymentOutcome.Unknown, ToAmount(0));
 
-    /// <summary>A message with the payee's report on a request, and the total that the payee has refunded on that request's channel.</summary>
+    /// <summary>
+    /// A message with the payee's report on whether a request was paid. It also holds the total that the payee has refunded on the channel used for that
+    /// request.
+    /// </summary>
     // Polling a permanently unreachable payee must not prevent passivation.
     private sealed record RequestStatus(string RequestId, ChannelStanding? PayeeStanding, SessionId? SessionId, ulong? RefundsMicro = null)
         : INotInfluenceReceiveTimeout;

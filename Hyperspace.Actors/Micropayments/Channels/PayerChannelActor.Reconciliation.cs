@@ -162,7 +162,7 @@ internal sealed partial class PayerChannelActor
         ResumePostponed(new CreditReceived(reply.Credit));
     }
 
-    /// <summary>Resumes the queries, commands and payments that were waiting for reconciliation.</summary>
+    /// <summary>Resumes the queries, commands and payments that were postponed until the payer had checked its records against the payee's.</summary>
     private void ResumePostponed(CreditReceived credit)
     {
         foreach (var (requestId, sessionId) in TakePendingQueries())
@@ -224,7 +224,8 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// A message with the payee's list of channels, which the payer requested to reconcile its records. The reply is null if the request failed.
+    /// A message with the channels that the payee reported, which the payer checks its own records against. The payee's reply is null if the request for the
+    /// channels failed.
     /// </summary>
     private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, string? Failure) : INotInfluenceReceiveTimeout;
 }

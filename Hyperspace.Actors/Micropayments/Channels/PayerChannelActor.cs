@@ -11,8 +11,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// Manages one outgoing payment channel. The actor opens the channel with the payee, and queues payments while too many vouchers are unconfirmed. Each decision
-/// of <see cref="PayerChannelState"/> is persisted before the actor signs or replies. The actor asks the payee about a voucher after a restart, when the
-/// outcome is <see cref="PaymentOutcome.Unknown"/>, or when no outcome is reported in time.
+/// of <see cref="PayerChannelState"/> is persisted before the actor signs or replies. The actor asks the payee whether a voucher was accepted in three cases:
+/// after a restart, when the outcome is reported as <see cref="PaymentOutcome.Unknown"/>, and when no outcome is reported in time.
 /// </summary>
 internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelState>
 {
@@ -315,7 +315,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
     private sealed record Sweep : INotInfluenceReceiveTimeout;
 
-    /// <summary>The polling schedule for an in-flight voucher or a pending refund.</summary>
+    /// <summary>The schedule for polling the payee about an unconfirmed voucher or a pending refund.</summary>
     private sealed class VoucherTimeout(TimeSpan backoff)
     {
         public long Due { get; set; }

@@ -29,7 +29,7 @@ internal static class PayerChannelEvents
     /// <param name="Memo">The purpose of the payment, if specified.</param>
     public sealed record VoucherIssued(string RequestId, ulong PriceMicro, ulong CumulativeMicro, SessionId? SessionId = null, string? Memo = null);
 
-    /// <summary>The payment for a running stream was increased. From now on the higher voucher can be sent.</summary>
+    /// <summary>The payer increased its payment for a running stream. The voucher for the higher amount can be sent once this event is persisted.</summary>
     /// <param name="RequestId">The stream's request ID.</param>
     /// <param name="ByMicro">The amount of the increase.</param>
     /// <param name="CumulativeMicro">The new voucher's cumulative amount.</param>
@@ -62,10 +62,13 @@ internal static class PayerChannelEvents
     /// <summary>The payee denied a refund that the payer was waiting for (see <see cref="RefundAwaited"/>).</summary>
     public sealed record RefundDenied(string RequestId);
 
-    /// <summary>The payer started to increase the deposit to the specified amount, with the payee and, if the channel uses one, in the escrow.</summary>
+    /// <summary>
+    /// The payer started to increase the channel's deposit to the specified amount. The increase is sent to the payee, and also to the escrow if the channel
+    /// uses one.
+    /// </summary>
     public sealed record TopUpBegun(ulong DepositMicro);
 
-    /// <summary>A top-up ended with the specified deposit. The deposit is unchanged if the payee refused the top-up.</summary>
+    /// <summary>A top-up finished, and the channel's deposit is now the specified amount. The deposit is unchanged if the payee refused the top-up.</summary>
     public sealed record TopUpEnded(ulong DepositMicro);
 
     /// <summary>The channel started closing. Only the final voucher can still be signed.</summary>
@@ -77,11 +80,11 @@ internal static class PayerChannelEvents
     /// <summary>The channel was closed. The payee received the settled amount, and the rest of the deposit was refunded.</summary>
     public sealed record Closed(ulong SettledMicro, ulong RefundedMicro);
 
-    /// <summary>An earlier channel, which a newer one had replaced, was closed. See <see cref="Closed"/>.</summary>
+    /// <summary>A channel that had been replaced by a newer channel was closed. See <see cref="Closed"/>.</summary>
     public sealed record EarlierClosed(ChannelId ChannelId, ulong SettledMicro, ulong RefundedMicro);
 }
 
-/// <summary>The payer's record of a request whose payment is known to have been accepted or rejected.</summary>
+/// <summary>The payer's record of a request, kept once the payee has accepted or rejected the payment for it.</summary>
 /// <param name="PriceMicro">The price of the request, in micro-units.</param>
 /// <param name="CumulativeMicro">The cumulative amount of the request's voucher, in micro-units.</param>
 /// <param name="Accepted">Whether the payee accepted the voucher.</param>
@@ -120,8 +123,8 @@ internal sealed record EarlierChannel(
     public ulong CallRefundsMicro { get; init; }
 
     /// <summary>
-    /// The amount that this channel counts against the credit limit that the payee grants. This is the deposit while the channel is open, and the settled
-    /// amount after it is closed. It is zero if an escrow holds the deposit.
+    /// How much of this peer's credit with the payee the channel uses. This is the deposit while the channel is open, and the settled amount after it is
+    /// closed. It is zero if an escrow holds the deposit.
     /// </summary>
     public ulong CreditMicro =>
         Funded ? 0
@@ -136,7 +139,8 @@ internal sealed record EarlierChannel(
     }
 
     /// <summary>
-    /// Returns whether the payee reports this channel as closed with a valid settled amount. That amount must not exceed the signed amount or the deposit.
+    /// Returns whether the payee reports this channel as closed with a valid settled amount. To be valid, that amount must exceed neither the deposit nor the
+    /// amount of the payer's highest voucher.
     /// </summary>
     public bool IsValidClose(ChannelStanding standing) =>
         standing is { Known: true, Closed: true }
@@ -148,7 +152,7 @@ internal sealed record EarlierChannel(
 /// <summary>The action to take for a payment.</summary>
 internal abstract record PayDecision
 {
-    /// <summary>The decision to persist the event and then return the voucher.</summary>
+    /// <summary>The decision to issue a new voucher. The event is persisted before the voucher is returned.</summary>
     public sealed record Issue(PayerChannelEvents.VoucherIssued Event) : PayDecision;
 
     /// <summary>The decision to return the voucher that was already issued for the request.</summary>

@@ -70,8 +70,8 @@ internal sealed partial record PayerChannelState
         new(ErrorCodes.Conflict, $"Channel {ToView().ChannelId} is being funded with {ToAmount(DepositMicro)}. Try again when it is open.");
 
     /// <summary>
-    /// Decides whether to start a top-up and returns the event to persist or a refusal. Both are null if the deposit is already high enough or the same top-up
-    /// is in progress.
+    /// Decides whether to start a top-up. Returns either the event to persist or a refusal. Returns neither if the deposit is already high enough or the same
+    /// top-up is in progress.
     /// </summary>
     public (PayerChannelEvents.TopUpBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.TopUp topUp) =>
         topUp switch
@@ -94,7 +94,7 @@ internal sealed partial record PayerChannelState
         };
 
     /// <summary>
-    /// Decides whether to start closing the channel and returns the event to persist or a refusal. Both are null if the channel is already closing.
+    /// Decides whether to start closing the channel. Returns either the event to persist or a refusal, or neither if the channel is already closing.
     /// </summary>
     public (PayerChannelEvents.ClosingBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.Close close) =>
         IsOpenChannel(close.ChannelId)
@@ -107,8 +107,8 @@ internal sealed partial record PayerChannelState
             : (null, NotOpen);
 
     /// <summary>
-    /// Returns the amount of the final voucher. Normally this is the amount that the payer recorded as paid, minus any additional refunds that the payee
-    /// reports. If the payee requires a higher amount, that amount is used, provided that the payer has already signed a voucher for that much.
+    /// Returns the amount of the voucher that closes the channel. Normally this is the amount that the payer recorded as paid, minus any refunds that only the
+    /// payee has recorded. The payee can require a higher amount, but only up to the highest voucher that the payer has already signed.
     /// </summary>
     public ulong GetFinalMicro(ulong requiredMicro, ulong callRefundsMicro = 0) => CurrentChannel.GetFinalMicro(requiredMicro, callRefundsMicro);
 
@@ -121,7 +121,7 @@ internal sealed partial record PayerChannelState
         EarlierChannels.Where((used, index) => IsReplaced(index) && ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == channelId).FirstOrDefault();
 
     /// <summary>
-    /// Returns the event that marks an earlier channel as closed. Returns null unless the payee reports the channel as closed with a valid amount.
+    /// Returns the event that marks a replaced channel as closed. Returns null unless the payee reports the channel as closed with a valid settled amount.
     /// </summary>
     public static PayerChannelEvents.EarlierClosed? DecideClosed(EarlierChannel replaced, ChannelStanding standing) =>
         replaced.IsValidClose(standing)
@@ -140,7 +140,7 @@ internal sealed partial record PayerChannelState
             ? new PayerChannelEvents.Closed(standing.SettledMicro, DepositMicro - standing.SettledMicro)
             : null;
 
-    /// <summary>Returns whether a channel is open and, if an ID is specified, has that ID.</summary>
+    /// <summary>Returns whether the current channel is open. If an ID is specified, the channel must also have that ID.</summary>
     public bool IsOpenChannel(ChannelId? channelId) =>
         IsOpen && Terms is not null && (channelId is null || channelId == ChannelIds.ToId(ChannelIds.Compute(Terms)));
 

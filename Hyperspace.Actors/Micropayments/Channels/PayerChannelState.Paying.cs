@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record PayerChannelState
 {
     /// <summary>
-    /// Creates the event that proposes a new channel, to be paid on credit. The channel uses the payee's terms, the specified deposit, and a salt derived from
-    /// 32 random bytes.
+    /// Creates the event that proposes a new channel, which uses credit instead of an escrow. The channel has the payee's terms, the specified deposit, and a
+    /// salt derived from 32 random bytes.
     /// </summary>
     public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
         Propose(pay.ChannelKey, pay.Terms, payer, random, depositMicro, funded: false);
@@ -101,7 +101,7 @@ internal sealed partial record PayerChannelState
 
     /// <summary>
     /// Decides how to fund a payment after the payee has reported the available credit. The options are to increase the current channel's deposit or to propose
-    /// a new channel. Returns the event to persist or a refusal. Both are null if a top-up is already in progress.
+    /// a new channel. Returns either the event to persist or a refusal, or neither if a top-up is already in progress.
     /// </summary>
     /// <param name="pay">The payment to cover.</param>
     /// <param name="reportedCredit">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
@@ -176,9 +176,9 @@ internal sealed partial record PayerChannelState
         InFlight.ContainsKey(requestId) ? new PayerChannelEvents.Resolved(requestId, accepted) : null;
 
     /// <summary>
-    /// Returns the event that records a pending voucher's outcome from the payee's report, or null if the request has no pending voucher. The payee may report
-    /// the request as unpaid, yet report more spending than the other payments explain. The excess then counts as paid, up to the signed amount. As a result,
-    /// sessions never record less spending than is owed.
+    /// Returns the event that records a pending voucher's outcome, based on the payee's report. Returns null if the request has no pending voucher. The payee
+    /// may report the request as unpaid, yet report a total that is higher than all other payments together. The difference is then recorded as paid, up to the
+    /// amount that the payer signed. This ensures that sessions never record less spending than this peer owes.
     /// </summary>
     public PayerChannelEvents.Resolved? Resolve(string requestId, ChannelStanding standing)
     {
@@ -253,8 +253,9 @@ internal sealed partial record PayerChannelState
             : null;
 
     /// <summary>
-    /// Estimates the available credit from the payer's records. For channels paid on credit, the full deposit counts as used until they are closed, and the
-    /// settled amount afterward. Debts that the payee owes this peer are not offset, because only the payee can compute the net amount.
+    /// Estimates how much credit this peer has left with the payee, using only local records. An open channel without an escrow uses credit equal to its full
+    /// deposit. A closed one uses only its settled amount. The estimate ignores what the payee owes this peer, because only the payee can compute the net
+    /// amount.
     /// </summary>
     private ulong EstimateAvailableCredit(PaymentTerms terms)
     {
@@ -308,7 +309,7 @@ internal sealed partial record PayerChannelState
     private static PayDecision RepeatIfSamePrice(PayerChannelCommands.Pay pay, ulong priceMicro, ulong cumulativeMicro) =>
         pay.Price.MicroUnits == priceMicro ? new PayDecision.Repeat(priceMicro, cumulativeMicro) : new PayDecision.Refuse(PriceMismatch(pay.RequestId));
 
-    /// <summary>Returns the refusal for a request ID that already has a voucher for a different price.</summary>
+    /// <summary>Returns the refusal for a payment that reuses a request ID with a different price.</summary>
     public static Refusal PriceMismatch(string requestId) =>
         new(ErrorCodes.Conflict, $"Request {requestId} already has a voucher for a different price. Use a new request ID for a new payment.");
 

@@ -61,13 +61,13 @@ internal sealed partial record PayerChannelState
         AwaitedRefunds.ContainsKey(requestId) && !standing.RequestRunning ? new PayerChannelEvents.RefundDenied(requestId) : null;
 
     /// <summary>
-    /// Returns whether the payer may have missed refunds. This is possible if a call that was paid before the restart is still running, or if the payee reports
-    /// more refunds than the payer recorded.
+    /// Returns whether the payer may have missed refunds while it was stopped. This is possible if a call that was paid before the restart is still running. It
+    /// is also possible if the payee reports more refunds than the payer recorded.
     /// </summary>
     public bool MayHaveMissedRefunds(ChannelStanding standing) =>
         IsCurrentChannel(standing) && (standing.RequestRunning || standing.CallRefundsMicro > CallRefundsMicro);
 
-    /// <summary>Returns whether the payee's status refers to the current channel.</summary>
+    /// <summary>Returns whether a status that the payee reported is about the current channel.</summary>
     public bool IsCurrentChannel(ChannelStanding? standing) =>
         standing is { Known: true } && Terms is not null && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(Terms));
 

@@ -15,8 +15,8 @@ internal sealed partial record PayerChannelState
     private const string KeptMemo = "kept by the payee, which had said that less was spent";
 
     /// <summary>
-    /// Creates the query with which the payer checks its records against the payee's, before the first payment after startup. The query asks for the status of
-    /// pending vouchers and pending refunds. It also asks for all channels that are not known to be closed.
+    /// Creates the query that the payer uses to check its records against the payee's. The check happens before the first payment after startup. The query asks
+    /// for the status of pending vouchers and pending refunds. It also asks for all channels that are not known to be closed.
     /// </summary>
     public ChannelsQuery CreateReconciliationQuery()
     {
@@ -48,8 +48,8 @@ internal sealed partial record PayerChannelState
         );
 
     /// <summary>
-    /// Corrects a payee's report of a channel by taking the deposit and the closed flag from the escrow. Returns null if the channel should have an escrow
-    /// deposit but has none. The report must then be ignored.
+    /// Corrects a payee's report of a channel with data from the escrow: the deposit, and whether the channel is closed. Returns null if the channel should
+    /// have a deposit in the escrow but has none. The report must then be ignored.
     /// </summary>
     /// <param name="reported">The channel as reported by the payee.</param>
     /// <param name="escrowChannel">The channel's state in the escrow, or null if the escrow has no such channel.</param>
@@ -68,9 +68,9 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Returns the events that are missing from the payer's journal, according to the payee's evidence. These can be channel openings, top-ups, closings,
-    /// payments and refunds. Returns null if nothing is missing. Also returns null while a voucher is pending, because its price could be mistaken for a
-    /// missing payment.
+    /// Returns the events that are missing from the payer's journal, according to the evidence that the payee provided. These can be channel openings, top-ups,
+    /// closings, payments and refunds. Returns null if nothing is missing. Also returns null while a voucher is unconfirmed, because that payment could be
+    /// mistaken for a missing one.
     /// </summary>
     /// <param name="reported">The channels that the payee reported, after verification by <see cref="ApplyEscrowState"/>.</param>
     /// <param name="binding">The identity binding that proves the payee's wallet address.</param>
@@ -98,10 +98,10 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Recovers payments that are missing from the journal, and records them as a single payment. This method is for payees that run an older version, which
-    /// does not report channels before being paid. The payee must show a voucher from this peer that proves more spending than the journal's highest voucher.
-    /// Returns null without such proof. Also returns null while another request is pending, because it could be mistaken for a missing payment. The recovery
-    /// then happens when the status of the last pending request arrives.
+    /// Recovers payments that are missing from the journal, and records them as a single payment. This method is needed for payees that run an older version of
+    /// Hyperspace, which reports a channel's state only after a payment. As proof, the payee must show a voucher that this peer signed and that is higher than
+    /// any voucher in the journal. Returns null without such proof. Also returns null while another request is pending, because its payment could be mistaken
+    /// for a missing one. In that case, recovery happens when the status of the last pending request arrives.
     /// </summary>
     /// <param name="standing">The channel status that the payee reported.</param>
     /// <param name="requestId">The ID of the request that was queried.</param>
@@ -199,7 +199,7 @@ internal sealed partial record PayerChannelState
         return state;
     }
 
-    /// <summary>Returns whether a reported channel is between the two specified wallets and has terms that this peer could have proposed.</summary>
+    /// <summary>Returns whether a channel that the payee reports connects the two specified wallets and has terms that this peer could have proposed.</summary>
     private bool IsValidChannelBetween(ProvenChannel channel, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> payee) =>
         channel is { Terms: { } terms, Standing: { Known: true } standing }
         && ChannelIds.AreWellFormed(terms)
@@ -232,8 +232,8 @@ internal sealed partial record PayerChannelState
         && VoucherVerifier.IsSigned(terms, highest);
 
     /// <summary>
-    /// Returns the events for payments and refunds on the current channel that are missing from the journal. Refunds are added back to each party's total
-    /// before the totals are compared, because the parties may have recorded different refunds.
+    /// Returns the events for the current channel's payments and refunds that are missing from the journal. The payer's and payee's totals are compared before
+    /// refunds are deducted, because the two may have recorded different refunds.
     /// </summary>
     private IEnumerable<object> GetMissingPayments(ChannelStanding standing)
     {

@@ -7,8 +7,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The payer's state of one channel. Up to <see cref="Window"/> vouchers can be in flight, which means sent but not yet confirmed. A new voucher's amount is
-/// the confirmed total plus the prices of all in-flight requests, including the new request. A payee can claim only the highest voucher, so the payer can lose
+/// The payer's state of one channel. Up to <see cref="Window"/> vouchers can be in flight, which means sent but not yet confirmed. Vouchers are cumulative, so
+/// a new voucher covers all confirmed payments, all in-flight requests and the new request. A payee can claim only the highest voucher, so the payer can lose
 /// at most the price of the in-flight requests. This type is immutable and does no I/O.
 /// </summary>
 internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
@@ -21,7 +21,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     /// </summary>
     public int Window { get; init; } = 1;
 
-    /// <summary>The peer ID of the payee. It stays the same when the channel is replaced by a new one.</summary>
+    /// <summary>The peer ID of the payee. The ID stays the same when the channel is replaced by a new one.</summary>
     public string Payee => ChannelKey.PayeePeerId;
 
     public ChannelTerms? Terms { get; init; }
@@ -58,7 +58,8 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     public ImmutableDictionary<string, SessionId?> AwaitedRefunds { get; init; } = ImmutableDictionary.Create<string, SessionId?>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The most recently paid calls, oldest first. After a crash, this list is the only way to find calls that were still running and might be refunded.
+    /// The most recently paid calls, oldest first. After a crash, the payer uses this list to find calls that were still running and might be refunded. There
+    /// is no other way to find them.
     /// </summary>
     public ImmutableArray<PayerChannelEvents.RefundAwaited> LastPaid { get; init; } = [];
 
@@ -210,8 +211,8 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
         resolved.CostMicro > 0 ? Math.Min(resolved.CostMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
 
     /// <summary>
-    /// Returns whether the earlier channel at an index has been replaced but not closed. A channel does not count as replaced until its successor has been
-    /// opened.
+    /// Returns whether the past channel at the specified index has been replaced by a newer channel but is not closed yet. A channel counts as replaced only
+    /// once the newer channel is open.
     /// </summary>
     private bool IsReplaced(int index) => !EarlierChannels[index].IsClosed && !(index == EarlierChannels.Count - 1 && Terms is not null && !IsOpen);
 

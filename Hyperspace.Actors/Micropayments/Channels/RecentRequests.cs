@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// An immutable map of a channel's last <see cref="Capacity"/> requests, keyed by ID. The oldest request is evicted first. An evicted request's voucher cannot
-/// be reused, because its cumulative amount is lower than the channel's current total.
+/// An immutable map of a channel's last <see cref="Capacity"/> requests, keyed by ID. The oldest request is evicted first. Eviction does not allow a request's
+/// voucher to be reused, because the voucher's cumulative amount is lower than the channel's current total.
 /// </summary>
 internal sealed record RecentRequests<T>
 {
@@ -17,7 +17,7 @@ internal sealed record RecentRequests<T>
     private ImmutableQueue<string> Order { get; init; } = [];
 
     /// <summary>
-    /// The IDs of requests that are spared from eviction once. When such a request becomes the oldest, it moves to the end of the queue instead.
+    /// The IDs of requests that skip eviction one time. When such a request is due to be evicted, it moves to the end of the eviction queue instead.
     /// </summary>
     private ImmutableHashSet<string> SecondChance { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
@@ -50,7 +50,9 @@ internal sealed record RecentRequests<T>
         return trimmed with { ById = trimmed.ById.Add(id, request), Order = trimmed.Order.Enqueue(id) };
     }
 
-    /// <summary>Evicts the oldest request. A request that is marked for a second chance loses the mark and moves to the end of the queue instead.</summary>
+    /// <summary>
+    /// Evicts the oldest request. If that request is marked to skip eviction one time, it instead loses the mark and moves to the end of the eviction queue.
+    /// </summary>
     private RecentRequests<T> WithoutOldest()
     {
         var (order, secondChance) = (Order.Dequeue(out var oldest), SecondChance);

@@ -13,9 +13,9 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Makes a manual payment from a session's budget. The amount is reserved before anything is signed. The reservation is committed if the payment succeeds and
-/// released if it fails. While the outcome is unknown, the amount stays reserved and the session polls the channel. The session uses the request ID as the
-/// idempotency key.
+/// Makes a manual payment from a session's budget. The amount is reserved before anything is signed. The reserved amount is charged to the session if the
+/// payment succeeds, and released if the payment fails. While the outcome is unknown, the amount stays reserved and the session polls the channel. The session
+/// uses the request ID as the idempotency key.
 /// </summary>
 /// <param name="send">The payment command, which must specify a session.</param>
 /// <param name="registry">The registry that resolves the session region.</param>

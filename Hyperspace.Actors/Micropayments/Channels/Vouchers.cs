@@ -20,7 +20,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
     /// <summary>The EIP-712 domain name that the draft-evm-session specification defines.</summary>
     public const string Native = "EVM Payment Channel";
 
-    /// <summary>The EIP-712 domain name that the mppx library uses for <c>sessionLegacy</c>.</summary>
+    /// <summary>The EIP-712 domain name that the mppx library uses in its <c>sessionLegacy</c> payment method.</summary>
     public const string TempoStream = "Tempo Stream Channel";
 
     private const int Word = 32;
@@ -88,7 +88,7 @@ internal sealed class VoucherSigner(IWallet wallet)
     /// <summary>The signer's 20-byte address.</summary>
     public ReadOnlyMemory<byte> Address => wallet.Address;
 
-    /// <summary>Signs a voucher for the cumulative amount paid over the channel with the specified terms.</summary>
+    /// <summary>Signs a voucher for a channel, given the channel's terms and the cumulative amount paid.</summary>
     public Voucher Sign(ChannelTerms terms, ulong cumulativeMicro)
     {
         Span<byte> id = stackalloc byte[ChannelIds.Size];
@@ -114,11 +114,11 @@ internal sealed class VoucherVerifier(ReadOnlyMemory<byte> channelId, ChannelTer
     private readonly byte[] _signer = ChannelIds.GetSigner(terms).ToArray();
     private readonly ISecp256k1 _library = library ?? Secp256k1.Library;
 
-    /// <summary>Returns whether a voucher belongs to the channel with the specified terms and is signed by its authorized signer.</summary>
+    /// <summary>Returns whether a voucher belongs to the channel with the specified terms and was signed by that channel's authorized signer.</summary>
     public static bool IsSigned(ChannelTerms terms, Voucher voucher, ISecp256k1? library = null) =>
         new VoucherVerifier(ChannelIds.Compute(terms), terms, library).IsSigned(voucher);
 
-    /// <summary>Returns whether a voucher belongs to this channel and is signed by its authorized signer.</summary>
+    /// <summary>Returns whether a voucher belongs to this channel and was signed by the channel's authorized signer.</summary>
     public bool IsSigned(Voucher voucher)
     {
         if (!voucher.ChannelId.Span.SequenceEqual(channelId.Span))

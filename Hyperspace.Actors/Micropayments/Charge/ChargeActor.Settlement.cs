@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>Submits charges to the chain when they are due for settlement.</summary>
+/// <summary>The part of the actor that submits payments to the blockchain when they are due for settlement.</summary>
 internal sealed partial class ChargeActor
 {
     private void CheckSettlements()
@@ -39,8 +39,8 @@ internal sealed partial class ChargeActor
     }
 
     /// <summary>
-    /// Submits a settlement transaction and waits a limited time for it to become final. Submitting it again is safe, because the repeated request has the same
-    /// ID.
+    /// Submits a settlement transaction and waits a limited time for it to become final. Calling this method again is safe, because the transaction is
+    /// requested under the same ID.
     /// </summary>
     private async Task<ChainIntentView> SubmitAsync(ChargePayment payment)
     {

@@ -14,9 +14,9 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// Manages the HTTP charges of one payer. The actor persists each decision of <see cref="ChargeState"/> before replying, and settles charges on chain when they
-/// are due. Events that occur during a journal write are batched, so many payments share one disk flush. A failed write stops the actor, because the in-memory
-/// state may contain changes that were not persisted.
+/// Manages the payments (charges) that one payer makes to this peer for HTTP requests. The actor persists each decision of <see cref="ChargeState"/> before
+/// replying, and settles charges on chain when they are due. Events that occur during a journal write are batched, so many payments share one disk flush. A
+/// failed write stops the actor, because the in-memory state may contain changes that were not persisted.
 /// </summary>
 internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 {

@@ -13,10 +13,12 @@ internal static class ChargeEvents
         public string? Tool { get; init; }
     }
 
-    /// <summary>The request that a payment was made for has been served.</summary>
+    /// <summary>This peer has served the request that a payment was made for.</summary>
     public sealed record Served(string PaymentId, int Status, string BodyHash) : CallEnded;
 
-    /// <summary>A payment was refunded because its request was not served. The authorization is never settled, so the payer is not charged.</summary>
+    /// <summary>
+    /// A payment was refunded because its request was not served. No money moves: this peer never submits the payer's authorization to the chain.
+    /// </summary>
     public sealed record Refunded(string PaymentId, string Reason, DateTimeOffset At);
 
     /// <summary>A payment was settled on chain.</summary>
@@ -25,9 +27,9 @@ internal static class ChargeEvents
     /// <param name="FeeWei">The gas fee that this peer paid, in wei as a decimal string.</param>
     public sealed record Settled(string PaymentId, string TransactionHash, string FeeWei);
 
-    /// <summary>The settlement of a payment failed, and the payer owes the amount.</summary>
+    /// <summary>A payment could not be settled on chain, so the payer still owes the amount.</summary>
     public sealed record Failed(string PaymentId, string Reason);
 
-    /// <summary>A failed settlement is being retried because the payer sent another request.</summary>
+    /// <summary>A failed settlement is being retried. A new request from the same payer triggers the retry.</summary>
     public sealed record Retried(string PaymentId);
 }

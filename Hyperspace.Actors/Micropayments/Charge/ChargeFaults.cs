@@ -2,10 +2,10 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>The fault injection points at which tests crash the seller's process during a charge. A test covers each point.</summary>
+/// <summary>The fault injection points at which tests crash the seller's process during a paid HTTP request. Each point is covered by a test.</summary>
 internal static class ChargeFaults
 {
-    /// <summary>The fault point after an authorization is accepted and before its tool runs.</summary>
+    /// <summary>The fault point after a payment authorization is accepted and before the tool that it pays for runs.</summary>
     public const string Accepted = "charge.accepted";
 
     /// <summary>The fault point after the tool has run and before the result is persisted or returned.</summary>

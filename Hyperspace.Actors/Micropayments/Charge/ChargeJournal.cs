@@ -8,10 +8,10 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>Serializes HTTP charges for the payments journal (<c>charge_journal.proto</c>).</summary>
+/// <summary>Serializes the payments that this peer receives over HTTP, for storage in the payments journal (<c>charge_journal.proto</c>).</summary>
 internal static class ChargeJournal
 {
-    /// <summary>The journal format for the events and snapshots of charges and of the payer list.</summary>
+    /// <summary>The journal format for the events and snapshots of incoming HTTP payments, and of the list of payers with unsettled payments.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<ChargeEvents.Accepted, Journal.ChargeAccepted>("charge-accepted:1", ToMessage, ToRecord)

@@ -19,7 +19,7 @@ internal enum SettlementStatus
     /// <summary>The settlement transaction failed.</summary>
     Failed,
 
-    /// <summary>The payment will never be settled, because its tool failed or never ran.</summary>
+    /// <summary>The payment will never be collected, because the tool that it paid for failed or never ran.</summary>
     Refunded,
 }
 
@@ -51,8 +51,8 @@ internal sealed record ChargePayment(ChargeAuthorization Authorization, string F
 internal readonly record struct ChargeDecision(object? Event, object Reply);
 
 /// <summary>
-/// The state of one payer's charges in one currency. Each authorization is accepted once and is settled after its request is served. The unsettled total stays
-/// within both the configured cap and the payer's token balance. This type is immutable and does no I/O.
+/// The state of one payer's HTTP payments in one currency. Each payment authorization is accepted only once, and is settled on chain after the request is
+/// served. The unsettled total never exceeds the configured cap or the payer's token balance. This type is immutable and does no I/O.
 /// </summary>
 internal sealed record ChargeState(PayerKey PayerKey)
 {
@@ -69,8 +69,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The maximum time by which an authorization's start time can lie in the future. This tolerates a payer whose clock is ahead. Settlement waits until the
-    /// authorization is valid.
+    /// How far in the future an authorization's start time can be. This allows for a payer whose clock is ahead. Settlement waits until the start time has
+    /// passed.
     /// </summary>
     public static readonly TimeSpan MaxStartDelay = TimeSpan.FromMinutes(5);
 
@@ -93,7 +93,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public ulong OwedMicro { get; init; }
 
     /// <summary>
-    /// The payments whose requests this process is currently serving. The set is not persisted, so that a payer can retry a request that a crash interrupted.
+    /// The payments for the requests that this process is currently serving. The set is deliberately not persisted. It is empty after a crash, which lets a
+    /// payer retry an interrupted request.
     /// </summary>
     public ImmutableHashSet<string> InService { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
@@ -107,8 +108,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public ulong RefundedMicro { get; init; }
 
     /// <summary>
-    /// The times of the latest refunds that count toward the refund rate limit, in Unix milliseconds. A refund counts if the payer's total refunds exceed its
-    /// total spending on served calls.
+    /// The times of the latest refunds that count toward the refund rate limit, in Unix milliseconds. A refund counts only if the payer has been refunded more
+    /// in total than it has paid for successful calls.
     /// </summary>
     public ImmutableList<long> UncoveredRefundTimes { get; init; } = [];
 
@@ -240,8 +241,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// Returns whether a recorded charge can be reversed. A reversal is needed when this actor answered too late and the payer was already notified that the
-    /// call was free. It is possible only until the payment is submitted to the chain.
+    /// Returns whether a recorded charge can still be reversed. If this actor answers too late, the payer is told that the call was free, so the charge must be
+    /// reversed. That is possible only until the payment is submitted to the chain.
     /// </summary>
     private bool CanReverseCharge(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Submitted.Contains(failed.PaymentId);
 
@@ -287,8 +288,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// Returns the payments that became due because of the specified events. Unlike <see cref="GetDue"/>, this method may omit payments that became due only
-    /// because time passed. It avoids scanning all payments after each sale while the unsettled total is below the settlement threshold.
+    /// Returns the payments that became due for settlement because of the specified events. Unlike <see cref="GetDue"/>, this method may omit payments that
+    /// became due only because time passed. In exchange, it does not have to scan all payments after each sale, as long as the unsettled total is below the
+    /// settlement threshold.
     /// </summary>
     public IReadOnlyList<ChargePayment> GetDueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
         UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served))
@@ -302,12 +304,14 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     .Where(p => CanSettle(p, now) && IsDue(p, options, now)),
             ];
 
-    /// <summary>Returns the payments that can be settled: those that were served and whose authorization is already valid.</summary>
+    /// <summary>
+    /// Returns the payments that can be settled. A payment qualifies once its request has been served and the start time of its authorization has passed.
+    /// </summary>
     public IEnumerable<ChargePayment> GetSettleable(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
     /// <summary>
-    /// Returns refund events for payments whose requests were never served because this peer stopped. A payment is refunded only if it is due for settlement
-    /// and the payer has not retried the request.
+    /// Returns refund events for payments whose requests were interrupted when this peer stopped. The payer may still retry such a request, so the refund is
+    /// delayed until the payment is due for settlement.
     /// </summary>
     public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(PayOptions options, DateTimeOffset now) =>
         [

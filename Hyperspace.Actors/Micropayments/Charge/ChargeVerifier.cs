@@ -36,8 +36,7 @@ internal enum PaymentProtocol
 internal sealed record VerifiedCharge(ChargeAuthorization Authorization, PaymentProtocol Protocol)
 {
     /// <summary>
-    /// The error to return because the payment expires too soon, or null if there is enough time left. The error does not apply if the same payment was already
-    /// accepted.
+    /// The error to return if the payment expires too soon, or null if enough time is left. Ignore this error if the same payment was already accepted earlier.
     /// </summary>
     public PaymentProblem? ExpiryProblem { get; init; }
 }
@@ -75,7 +74,7 @@ internal sealed class ChargeVerifier(
     /// <summary>Returns whether any configured chain has a token in the specified currency.</summary>
     public bool Accepts(Currency currency) => GetChains(currency).Any();
 
-    /// <summary>Creates a new, unique challenge for a route on each supported chain.</summary>
+    /// <summary>Creates a new, unique payment challenge for an HTTP route, with payment options for every supported chain.</summary>
     public ChargeChallenge CreateChallenge(ChargeRoute route, string error)
     {
         var expires = MppReceipt.FormatRfc3339(time.GetUtcNow() + options.ChallengeLifetime);
@@ -242,8 +241,8 @@ internal sealed class ChargeVerifier(
     }
 
     /// <summary>
-    /// Verifies that an authorization pays the exact price to this peer and is signed by its sender. The expiry time must leave enough time for settlement, but
-    /// has no upper limit. An authorization whose start time is slightly in the future is accepted and settled later.
+    /// Verifies that a payment authorization pays the exact price to this peer and is signed by the payer. The authorization must stay valid long enough to be
+    /// settled, and there is no limit on how late it can expire. If its start time is slightly in the future, it is accepted now and settled later.
     /// </summary>
     private (VerifiedCharge? Charge, PaymentProblem? Problem) Verify(
         SignedTransfer transfer,

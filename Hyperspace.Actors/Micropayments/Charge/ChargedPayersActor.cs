@@ -17,8 +17,8 @@ internal static class ChargedPayerEvents
 }
 
 /// <summary>
-/// Tracks the payers that have unsettled charges, so that a restarted peer settles them without waiting for a request. The actor is the only entity in its
-/// shard region.
+/// Tracks the payers that have unsettled payments. After a restart, this peer can then settle those payments without waiting for each payer's next request. The
+/// actor is the only entity in its shard region.
 /// </summary>
 internal sealed class ChargedPayersActor : JournaledActor
 {

@@ -28,9 +28,9 @@ internal sealed record FetchTimeouts
 }
 
 /// <summary>
-/// A single sharded entity that coordinates HTTP fetches that may require payment. The actor persists the events that <see cref="FetchState"/> accepts, and
-/// runs at most one <see cref="FetchCall"/> per idempotency key. If a server does not report whether it collected a payment, the actor queries the chain or
-/// Stripe.
+/// A single sharded entity that coordinates this peer's outgoing HTTP requests (fetches) that may require payment. The actor validates events with
+/// <see cref="FetchState"/> and persists them. It runs at most one <see cref="FetchCall"/> per idempotency key. If a server does not report whether it
+/// collected a payment, the actor queries the chain or Stripe.
 /// </summary>
 internal sealed class FetchActor : JournaledActor, IWithTimers
 {
@@ -184,8 +184,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Answers a session that asks for a payment's outcome after a restart. An authorization is always persisted before it is sent, so a missing one cannot
-    /// have been paid.
+    /// Answers a session that asks for a payment's outcome after a restart. A payment authorization is always persisted before it is sent. If none was
+    /// persisted, nothing can have been paid.
     /// </summary>
     private void Resolve(FetchCommands.Resolve resolve)
     {

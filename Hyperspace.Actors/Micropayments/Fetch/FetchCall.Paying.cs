@@ -12,7 +12,8 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal sealed partial class FetchCall
 {
     /// <summary>
-    /// Updates the session's budget once a payment's outcome is known. The reserved amount is committed if the payment was made, and released otherwise.
+    /// Updates the session's budget once a payment's outcome is known. The reserved amount is charged to the session if the payment was made, and released
+    /// otherwise.
     /// </summary>
     public static Task<Reply<SessionView>> CommitOrReleaseAsync(FetchServices services, Authorization known, TraceStep step) =>
         services.AskSessionAsync<SessionView>(
@@ -86,8 +87,8 @@ internal sealed partial class FetchCall
     }
 
     /// <summary>
-    /// Creates a Stripe Shared Payment Token, persists it, and then sends it. If a failure occurs before the token is sent, the reserved budget is released,
-    /// because the token cannot be used.
+    /// Creates a Stripe Shared Payment Token, persists it, and then sends it to the server. If a failure occurs before the token is sent, the server cannot use
+    /// the token, so the reserved budget is released.
     /// </summary>
     private async Task<Reply<FetchResponse>> MintAndSendAsync(Authorization authorization, StripeOffer offer)
     {

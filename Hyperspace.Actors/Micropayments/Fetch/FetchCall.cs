@@ -56,7 +56,8 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         );
 
     /// <summary>
-    /// Sends the request and pays if the server requires it. Creates at most one payment authorization, which gets the specified sequence number.
+    /// Sends the request and pays if the server requires it. At most one payment authorization is created. The argument is the sequence number to give that
+    /// authorization.
     /// </summary>
     public async Task<Reply<FetchResponse>> RunAsync(int number)
     {

@@ -76,8 +76,8 @@ internal sealed class FetchClient : IDisposable
     }
 
     /// <summary>
-    /// Sends a request with a payment exactly once, on a dedicated connection that is never reopened. On a shared connection, the HTTP client could retry
-    /// automatically. The response to the retry would then be mistaken for the outcome of the first request.
+    /// Sends a request with a payment exactly once, on a dedicated connection that is never reopened. A shared connection is not used, because the HTTP client
+    /// could then retry the request automatically. The response to that retry would be mistaken for the response to the original request.
     /// </summary>
     /// <exception cref="HttpRequestException">No complete response was received. The payment may have been made.</exception>
     /// <exception cref="IOException">No complete response was received. The payment may have been made.</exception>

@@ -8,11 +8,11 @@ internal interface IFetchEvent
     /// <summary>The call's idempotency key.</summary>
     string Key { get; }
 
-    /// <summary>The sequence number of the authorization within the call, starting at 1.</summary>
+    /// <summary>The number of the payment authorization. The authorizations of one call are numbered starting at 1.</summary>
     int Number { get; }
 }
 
-/// <summary>The persisted events of paid fetches. Each event is persisted before it takes effect.</summary>
+/// <summary>The persisted events of the HTTP requests that this peer pays for. Each event is persisted before it takes effect.</summary>
 internal static class FetchEvents
 {
     /// <summary>An authorization was signed. The authorization is sent only after this event is persisted.</summary>
@@ -57,7 +57,7 @@ internal static class FetchEvents
         long AtMs
     ) : IFetchEvent;
 
-    /// <summary>Stripe created the token for an authorization. The token is sent only after this event is persisted.</summary>
+    /// <summary>Stripe created the payment token for an authorization. The token is sent to the server only after this event is persisted.</summary>
     /// <param name="Key">The call's idempotency key.</param>
     /// <param name="Number">The sequence number of the authorization within the call.</param>
     /// <param name="Credential">The header value that contains the token, which replaces the empty credential of <see cref="Authorized"/>.</param>
@@ -73,8 +73,8 @@ internal static class FetchEvents
     public sealed record Paid(string Key, int Number, string? Reference) : IFetchEvent;
 
     /// <summary>
-    /// A payment authorization was not used, and the reserved amount is released. Either it was never sent, or it expired and the chain or Stripe confirmed
-    /// that it was not collected.
+    /// A payment authorization was not used, so the amount reserved for it is released. Either the authorization was never sent, or it has expired. In the
+    /// second case, the chain or Stripe has confirmed that no payment was collected.
     /// </summary>
     public sealed record Unused(string Key, int Number) : IFetchEvent;
 }

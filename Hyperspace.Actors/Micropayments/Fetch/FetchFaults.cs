@@ -2,7 +2,7 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>The fault injection points at which tests crash the buyer's process during a paid fetch. A test covers each point.</summary>
+/// <summary>The fault injection points at which tests crash the buyer's process during a paid HTTP request. Each point is covered by a test.</summary>
 internal static class FetchFaults
 {
     /// <summary>The fault point after the session has reserved the amount and before anything is signed.</summary>

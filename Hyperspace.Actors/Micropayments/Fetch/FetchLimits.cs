@@ -10,7 +10,7 @@ internal static class FetchLimits
     public const int MaxResponseBytes = 6 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of payment authorizations that are neither paid nor expired. The amount of each one stays reserved in its session's budget.
+    /// The maximum number of payment authorizations that are neither paid nor expired. Each such authorization keeps its amount reserved in a session's budget.
     /// </summary>
     public const int MaxOpenAuthorizations = 4096;
 
@@ -19,12 +19,15 @@ internal static class FetchLimits
     /// </summary>
     public const int MaxAuthorizationsPerCall = 16;
 
-    /// <summary>The maximum number of finished calls that are remembered, so that a retry is not paid for again. The oldest calls are evicted first.</summary>
+    /// <summary>
+    /// The maximum number of finished calls that are remembered, so that retrying one of them does not cause a second payment. The oldest calls are evicted
+    /// first.
+    /// </summary>
     public const int MaxRetainedCalls = 20_000;
 
     /// <summary>
-    /// The maximum number of sessions for which an unpaid fetch is kept. Each session's last unpaid request is kept with its body, so that it can be paid for
-    /// later. The oldest entries are evicted first.
+    /// The maximum number of sessions for which this peer remembers the last HTTP request that required payment but was not paid. The request is kept with its
+    /// body, so that it can be paid for later. The oldest entries are evicted first.
     /// </summary>
     public const int MaxUnpaidSessions = 128;
 }

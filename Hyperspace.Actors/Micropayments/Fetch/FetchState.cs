@@ -12,7 +12,7 @@ internal enum FetchOutcome
     /// <summary>The authorization was sent or was about to be sent, and its outcome is unknown.</summary>
     Unknown = 0,
 
-    /// <summary>The server rejected the authorization but could still redeem it.</summary>
+    /// <summary>The server rejected the payment authorization, but can still use it to collect the payment.</summary>
     Refused = 1,
 
     /// <summary>The authorization was paid.</summary>
@@ -35,12 +35,14 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
     public bool IsStripe => Signed.Wire == PaymentOffer.Stripe;
 
     /// <summary>
-    /// Whether the authorization has a credential, which is the proof of payment that is sent to the server. Without a credential, the authorization cannot
-    /// have been sent. A Stripe authorization has no credential until its token is created.
+    /// Whether the authorization has a credential, which is the proof of payment that is sent to the server. If there is no credential, nothing can have been
+    /// sent. A Stripe authorization gets its credential only when Stripe creates the payment token.
     /// </summary>
     public bool HasCredential => Signed.Credential.Length > 0;
 
-    /// <summary>Whether the server may still redeem the authorization. Its amount stays reserved while this is true.</summary>
+    /// <summary>
+    /// Whether the server can still use the authorization to collect the payment. While this is true, the amount stays reserved in the session's budget.
+    /// </summary>
     public bool IsOpen => Outcome is FetchOutcome.Unknown or FetchOutcome.Refused;
 
     /// <summary>The time at which the authorization expires.</summary>
@@ -76,18 +78,18 @@ internal abstract record FetchDecision
 }
 
 /// <summary>
-/// The state of paid fetches, which lists the payment authorizations that were signed for each call. A call gets no new authorization while the outcome of its
-/// previous one is unknown. An amount stays reserved in the session's budget as long as the server could redeem its authorization. This type does no I/O.
+/// The state of this peer's paid HTTP requests: the payment authorizations that were signed for each call. A call gets no new authorization while the outcome
+/// of its previous one is unknown. An amount stays reserved in the session's budget as long as the server can still collect it. This type does no I/O.
 /// </summary>
 internal sealed record FetchState
 {
-    /// <summary>How long a finished call is remembered after its authorizations expire.</summary>
+    /// <summary>How long a finished call is remembered after all its payment authorizations have expired.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
     // Old calls are pruned once per this many new calls.
     private const int PruneEvery = 256;
 
-    /// <summary>The authorizations of each call in signing order, keyed by idempotency key.</summary>
+    /// <summary>The payment authorizations of each call, in the order in which they were signed. Calls are keyed by idempotency key.</summary>
     public ImmutableDictionary<string, ImmutableList<Authorization>> Calls { get; init; } =
         ImmutableDictionary<string, ImmutableList<Authorization>>.Empty.WithComparers(StringComparer.Ordinal);
 
@@ -147,9 +149,9 @@ internal sealed record FetchState
     }
 
     /// <summary>
-    /// Returns whether an event is valid in the current state. A final outcome is recorded only once, and a rejected authorization can only become paid or
-    /// unused. A call can get a new authorization only if all its earlier ones were rejected or unused. The new authorization must also have a unique nonce.
-    /// Some servers issue the same challenge to two calls, and without this check one transfer would count as payment for both.
+    /// Returns whether an event is valid in the current state. A final outcome is recorded only once. An authorization that the server rejected can later only
+    /// be marked as paid or unused. A call can get a new authorization only if all its earlier ones were rejected or unused. The new authorization must also
+    /// have a unique nonce, because some servers issue the same challenge to two calls. Without this check, one transfer would count as payment for both calls.
     /// </summary>
     public bool Accepts(IFetchEvent evt)
     {
@@ -178,7 +180,7 @@ internal sealed record FetchState
             _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType().Name} in the journal of paid HTTP requests."),
         };
 
-    /// <summary>Returns the authorization for a reservation, or null if there is none.</summary>
+    /// <summary>Returns the payment authorization that belongs to a budget reservation, or null if there is none.</summary>
     public Authorization? Find(string key, string reservationId) => Calls.GetValueOrDefault(key)?.Find(a => a.Signed.ReservationId == reservationId);
 
     /// <summary>Returns a call's authorization with the specified number, or null if there is none.</summary>

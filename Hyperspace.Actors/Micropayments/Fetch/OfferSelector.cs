@@ -12,8 +12,9 @@ internal static class OfferSelector
         + "secret key and stripe-payment-method (HYPERSPACE_STRIPE_PAYMENT_METHOD) to a card in that account, and restart the peer.";
 
     /// <summary>
-    /// Selects the first valid offer that does not exceed the maximum price. An on-chain offer must use a configured token in the requested currency. MPP
-    /// offers are preferred, then x402 offers, then card charges. If no offer qualifies, returns a refusal that explains why each offer was rejected.
+    /// Selects the first valid payment option (offer) that does not exceed the maximum price. An on-chain offer must use a configured token in the requested
+    /// currency. MPP offers are preferred, then x402 offers, then card charges. If no offer qualifies, returns a refusal that explains why each offer was
+    /// rejected.
     /// </summary>
     /// <param name="response">The 402 response.</param>
     /// <param name="body">The request body.</param>

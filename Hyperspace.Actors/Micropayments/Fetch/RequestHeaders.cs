@@ -30,7 +30,10 @@ internal static class RequestHeaders
         "X-PAYMENT",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Returns whether a caller must not set a header, because its name is invalid or is reserved for connection management or payments.</summary>
+    /// <summary>
+    /// Returns whether callers are forbidden to set a header. A header is forbidden if its name is invalid, or if it is reserved for connection management or
+    /// payments.
+    /// </summary>
     public static bool IsReserved(string name) =>
         Reserved.Contains(name) || name.Length is 0 or > 128 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 

@@ -71,8 +71,8 @@ internal sealed class StripeClient : IDisposable
     }
 
     /// <summary>
-    /// Asks Stripe for the outcome of an authorization, and returns null if the outcome is not known yet. If the seller's server rejected the Stripe token,
-    /// this method also revokes the token.
+    /// Asks Stripe whether a payment was collected, and returns null if that is not known yet. If the seller's server rejected the payment token, this method
+    /// also revokes the token.
     /// </summary>
     /// <param name="authorization">A Stripe authorization whose token has been created.</param>
     /// <param name="hasExpired">Whether the token has expired, according to the local clock.</param>

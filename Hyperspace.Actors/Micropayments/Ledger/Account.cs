@@ -25,10 +25,13 @@ internal readonly record struct Account
     /// <summary>The account for all income (credit balance).</summary>
     public static Account Income { get; } = new("income");
 
-    /// <summary>The account for spending outside any session (debit balance).</summary>
+    /// <summary>The account for spending that does not belong to any session. It has a positive (debit) balance.</summary>
     public static Account Expense { get; } = new("expense");
 
-    /// <summary>The account for money that is received (+) or paid (−) without a channel or a blockchain. The peer's owner records these payments.</summary>
+    /// <summary>
+    /// The account for money that moves outside payment channels and blockchains. Money received is positive, and money paid is negative. The peer's owner
+    /// records these payments.
+    /// </summary>
     public static Account Cash { get; } = new("cash");
 
     /// <summary>The account for Stripe charges to the owner's card (−).</summary>
@@ -42,22 +45,22 @@ internal readonly record struct Account
 
     /// <summary>
     /// Returns a channel's clearing account, which temporarily holds the amounts that pass through the channel. For an incoming channel, the account holds
-    /// unused prepayments (−). For an outgoing channel, it holds vouchers that the payee has not answered yet (+). It also holds amounts that the payee kept
-    /// without reporting them (+).
+    /// unused prepayments, as a negative balance. For an outgoing channel, the balance is positive. It consists of vouchers that the payee has not yet accepted
+    /// or rejected, and amounts that the payee kept without reporting them.
     /// </summary>
     public static Account Channel(ChannelId id) => Create("channel:", id.Value);
 
     /// <summary>Returns the account for a session's spending (+).</summary>
     public static Account Session(SessionId id) => Create("session:", id.Value);
 
-    /// <summary>Returns the account for this peer's deposits in an escrow contract (+).</summary>
+    /// <summary>Returns the account for this peer's deposits in an escrow contract. Deposits make the balance positive.</summary>
     /// <param name="chainId">The EIP-155 chain ID.</param>
     /// <param name="address">The 20-byte address of the escrow contract.</param>
     public static Account Escrow(ulong chainId, ReadOnlySpan<byte> address) => Create("escrow:", FormatAddress(chainId, address));
 
     /// <summary>
-    /// Returns the account for a token in this peer's wallet. The account records only the inflows (+) and outflows (−) that result from this peer's own
-    /// activity.
+    /// Returns the account for a token in this peer's wallet. Inflows are positive, and outflows are negative. Only transfers that result from this peer's own
+    /// activity are recorded.
     /// </summary>
     /// <param name="chainId">The EIP-155 chain ID.</param>
     /// <param name="token">The 20-byte address of the token contract.</param>
@@ -66,7 +69,7 @@ internal readonly record struct Account
     /// <summary>Returns the wallet account for the chain's native currency (<c>WEI</c>). See <see cref="Wallet(ulong, ReadOnlySpan{byte})"/>.</summary>
     public static Account Wallet(ulong chainId) => Create("wallet:", string.Create(CultureInfo.InvariantCulture, $"{chainId}:native"));
 
-    /// <summary>Returns the account for a chain's transaction fees (+), in <c>WEI</c>.</summary>
+    /// <summary>Returns the account for the transaction fees paid on a chain. Fees are positive amounts in <c>WEI</c>.</summary>
     public static Account Gas(ulong chainId) => Create("gas:", chainId.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Formats the ID of a counterparty that is identified only by its address: <c>eip155:{chainId}:{0x…}</c>.</summary>

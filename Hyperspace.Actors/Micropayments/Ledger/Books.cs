@@ -8,8 +8,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// The state that the ledger keeps for one channel, payment or transaction. The ledger needs this state to interpret the next event about that item in the
-/// payments journal. A book is immutable and is stored as JSON in the ledger file. That file is rebuilt when the schema changes.
+/// The state that the ledger keeps for one channel, payment or transaction. The ledger needs this state to interpret later journal events about the same item.
+/// The state is immutable and is stored as JSON in the ledger file. That file is rebuilt when its schema changes.
 /// </summary>
 [JsonDerivedType(typeof(PayeeBook), "payee")]
 [JsonDerivedType(typeof(PayerBook), "payer")]
@@ -101,7 +101,7 @@ internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Cur
     /// <summary>The vouchers that the payee has not yet accepted or rejected, in the order in which they were issued.</summary>
     public ImmutableList<VoucherInFlight> Flying { get; init; } = [];
 
-    /// <summary>The previous channel, which this channel replaces when it opens.</summary>
+    /// <summary>The previous channel to the payee. This channel replaces the previous one once it is open.</summary>
     public PayerBook? Before { get; init; }
 }
 

@@ -5,13 +5,13 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for EIP-3009 authorizations that pay this peer over HTTP. An accepted authorization is recorded as income and as a debt of the
-/// payer's address. On-chain settlement moves the amount to the wallet account. If settlement fails, the debt remains. If the tool fails, the entry is
-/// reversed.
+/// Creates ledger entries for the payments that this peer receives over HTTP as EIP-3009 authorizations. An accepted authorization is recorded as income, and
+/// as a debt that the payer owes. On-chain settlement moves the amount to the wallet account. If settlement fails, the debt remains. If the tool that was paid
+/// for fails, the entry is reversed.
 /// </summary>
 internal static class ChargePostings
 {
-    /// <summary>Returns the ID of the payment that an event refers to, or null if the event is not a charge event.</summary>
+    /// <summary>Returns the ID of the payment that an event refers to, or null if the event is not about an incoming HTTP payment.</summary>
     public static string? GetPaymentId(object evt) =>
         evt switch
         {

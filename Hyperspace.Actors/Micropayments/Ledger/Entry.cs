@@ -2,7 +2,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>The type of transaction that an entry line records. The numeric values are persisted.</summary>
+/// <summary>The type of transaction that a line of a ledger entry records. The numeric values are persisted.</summary>
 internal enum LineKind
 {
     /// <summary>A voucher payment or refund on an incoming channel.</summary>
@@ -11,7 +11,7 @@ internal enum LineKind
     /// <summary>A voucher payment or reversal on an outgoing channel.</summary>
     Paid = 2,
 
-    /// <summary>The use of a channel payment to cover the cost of a request.</summary>
+    /// <summary>Money that was paid over a channel was spent on a request.</summary>
     Spent = 3,
 
     /// <summary>An EIP-3009 authorization that was accepted or issued for one request.</summary>
@@ -27,7 +27,10 @@ internal enum LineKind
     Fee = 7,
 }
 
-/// <summary>One line of a ledger entry: a debit (+) or credit (−) to an account, in micro-units (or in wei for <see cref="Entry.Wei"/>).</summary>
+/// <summary>
+/// One line of a ledger entry: a debit (positive) or credit (negative) to an account. The amount is in micro-units, or in wei if the currency is
+/// <see cref="Entry.Wei"/>.
+/// </summary>
 internal readonly record struct EntryLine(LineKind Kind, Account Account, Currency Currency, Int128 Amount);
 
 /// <summary>A balanced ledger entry. Every line is nonzero, and the lines sum to zero in each currency.</summary>

@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for this peer's payments to HTTP servers, which use an EIP-3009 authorization or a Stripe token. As soon as an authorization is ready
-/// to send, it is recorded as a debt to the server and as an expense of the session. A completed payment is credited to the wallet account or the card account.
-/// If the authorization expires unused, the entry is reversed.
+/// Creates ledger entries for this peer's payments to HTTP servers. These payments use an EIP-3009 authorization or a Stripe token. As soon as an authorization
+/// is ready to send, it is recorded as a debt to the server and as an expense of the session. When the payment completes, the amount is deducted from the
+/// wallet account or the card account. If the authorization expires unused, the entry is reversed.
 /// </summary>
 internal static class FetchPostings
 {

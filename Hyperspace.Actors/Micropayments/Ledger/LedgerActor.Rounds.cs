@@ -10,14 +10,14 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Closes, persists and publishes settlement rounds, and stores the settlements that other peers publish. A settlement round sums up one period's channel
-/// payments with each counterparty.
+/// The part of the actor that closes, persists and publishes settlement rounds. A settlement round totals the channel payments with each counterparty over one
+/// period. This part also stores the rounds that other peers publish.
 /// </summary>
 internal sealed partial class LedgerActor
 {
     /// <summary>
-    /// Closes the oldest settlement round whose period has ended. On explicit request, the current round can be closed early. The next round is closed only
-    /// after this one has been written to the ledger file.
+    /// Closes the oldest settlement round whose period has ended. A caller can also request that the current round be closed early. Rounds are closed one at a
+    /// time: each must be written to the ledger file before the next is closed.
     /// </summary>
     private object? CloseNextRound(LedgerStore ledger, LedgerCommands.CloseRound? request)
     {

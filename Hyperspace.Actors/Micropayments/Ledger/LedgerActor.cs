@@ -18,8 +18,8 @@ internal sealed record LedgerServices(PeerOptions Options, PeerIdentity Identity
 
 /// <summary>
 /// Maintains this peer's double-entry ledger, which is derived from the payments journal. The actor reads any new journal events before it answers a query. It
-/// also closes and publishes settlement rounds, and these are the only events that it persists itself. Payments never call the ledger, so the ledger does not
-/// slow them down. The actor is the only entity in its shard region.
+/// also closes and publishes settlement rounds, which total each period's payments. The only events that the actor persists itself are about these rounds.
+/// Payment processing never calls the ledger, so the ledger does not slow it down. The actor is the only entity in its shard region.
 /// </summary>
 internal sealed partial class LedgerActor : JournaledActor
 {
@@ -118,7 +118,7 @@ internal sealed partial class LedgerActor : JournaledActor
 
     /// <summary>
     /// Applies the next page of journal events to the ledger. Only one page is applied at a time, so that other messages can be handled in between. After the
-    /// last page, answers the queries that were already queued.
+    /// last page, this method answers the queries that were waiting for the ledger to catch up.
     /// </summary>
     private void ProjectNextPage()
     {

@@ -8,15 +8,17 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// The input for auditing channels: the totals that the channel actors reported, and the ledger's state for each channel just before those actors were queried.
+/// The data that an audit compares for each channel. One part is the totals that the channel actors reported. The other is the ledger's state for each channel,
+/// read just before those actors were queried.
 /// </summary>
 /// <param name="Before">The ledger's books at the time that the channels were queried.</param>
 /// <param name="Totals">The totals that the channels reported.</param>
 internal sealed record ChannelStatements(IReadOnlyDictionary<string, Book> Before, ChannelTotals Totals);
 
 /// <summary>
-/// Audits the ledger by rebuilding it from the journal in a temporary file and comparing the two files row by row. The audit also checks that all entry lines
-/// sum to zero and recomputes each closed settlement round. Finally, it compares each channel's account with the state that the channel itself reports.
+/// Audits the ledger. The audit rebuilds the ledger from the journal in a temporary file, and compares that file with the real one row by row. It also checks
+/// that all entry lines sum to zero, and recomputes each closed settlement round. Finally, it compares each channel's ledger account with the state that the
+/// channel's actor reports.
 /// </summary>
 internal sealed class LedgerAuditor(PeerOptions options)
 {
@@ -212,7 +214,8 @@ internal sealed class LedgerAuditor(PeerOptions options)
     }
 
     /// <summary>
-    /// Compares each channel's reported totals with the ledger. A channel whose totals changed during the audit is counted as busy and skipped.
+    /// Compares the totals that each channel's actor reported with the ledger. If a channel's totals changed during the audit, the channel is skipped and
+    /// counted as busy.
     /// </summary>
     private void CheckChannels(LedgerQueries queries, ChannelStatements statements, string? account)
     {
@@ -269,8 +272,8 @@ internal sealed class LedgerAuditor(PeerOptions options)
 }
 
 /// <summary>
-/// The figures on which the ledger and a channel must agree. Amounts are in micro-units. Only the payee tracks the spent amount. Only the payer tracks the
-/// signed amount and whether a voucher is in flight.
+/// The figures on which the ledger and a channel's actor must agree. Amounts are in micro-units. Only the payee tracks the spent amount. Only the payer tracks
+/// the signed amount and whether a voucher is still unconfirmed.
 /// </summary>
 internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulong SettledMicro, ulong SignedMicro, bool InFlight, long Vouchers)
 {
@@ -307,7 +310,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
         return figures;
     }
 
-    /// <summary>Returns the clearing account of the channel that a ledger state describes.</summary>
+    /// <summary>Returns a channel's clearing account, given the ledger's state for that channel.</summary>
     public static Account GetAccount(Book book) =>
         Account.Channel(
             book switch

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>The net amount between this peer and one counterparty in a settlement round.</summary>
+/// <summary>The net amount paid between this peer and one counterparty during one settlement period.</summary>
 /// <param name="Counterparty">The counterparty's peer ID or address.</param>
 /// <param name="Currency">The currency code.</param>
 /// <param name="NetMicro">The net amount for this round: positive if the counterparty owes this peer, negative if this peer owes the counterparty.</param>
@@ -50,7 +50,7 @@ internal static class LedgerJournal
                     )
             );
 
-    /// <summary>Parses a closed round from the bytes stored in the ledger file.</summary>
+    /// <summary>Parses a closed settlement round from the bytes stored in the ledger file.</summary>
     public static LedgerEvents.RoundClosed ParseRoundClosed(byte[] bytes) => ToRecord(Journal.RoundClosed.Parser.ParseFrom(bytes));
 
     private static Journal.RoundClosed ToMessage(LedgerEvents.RoundClosed e) =>

@@ -14,9 +14,10 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 public static class LedgerExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Ledger"/>. Call this method after registering the engine, the channels and, if there is a mesh,
-    /// <see cref="ActorKeys.Gossip"/>. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/> and
-    /// <see cref="TimeProvider"/> services. Also register <see cref="SettlementRecords.Topic"/> on the mesh for <see cref="Topics.Settlements"/>.
+    /// Registers <see cref="ActorKeys.Ledger"/>. Call this method after registering the engine and the channels. If the peer has a mesh, register
+    /// <see cref="ActorKeys.Gossip"/> first as well. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/> and
+    /// <see cref="TimeProvider"/> services. On the mesh, also register <see cref="SettlementRecords.Topic"/> as the validator for
+    /// <see cref="Topics.Settlements"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLedger(this AkkaConfigurationBuilder builder) =>
         builder
@@ -44,7 +45,7 @@ public static class LedgerExtensions
             );
 
     /// <summary>
-    /// An actor that periodically sends a message to the ledger to keep it running. The ledger then closes settlement rounds and receives other peers'
+    /// An actor that keeps the ledger actor running by sending it a message periodically. The ledger can then close settlement rounds and receive other peers'
     /// settlements even when there are no queries.
     /// </summary>
     private sealed class LedgerTimer : HandlerActor, IWithTimers

@@ -74,9 +74,7 @@ internal sealed class LedgerFile : IDisposable
 
     private LedgerFile(string path, SqliteConnection connection) => (Path, Connection, Prepared) = (path, connection, new SqliteStatements(connection));
 
-    /// <summary>
-    /// The tables that are replicated to the peer's database, if it has one. Only data that cannot be rebuilt from the journal is replicated.
-    /// </summary>
+    /// <summary>The tables that are copied to PostgreSQL if the peer uses it. Only data that cannot be rebuilt from the journal is copied.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => Open(path, out _).Connection, ["heard"]);
 
     public string Path { get; }
@@ -84,7 +82,7 @@ internal sealed class LedgerFile : IDisposable
     /// <summary>The connection to the ledger file. The connection is not thread-safe.</summary>
     public SqliteConnection Connection { get; }
 
-    /// <summary>The cached prepared statements of the ledger's connection, which are used to write entries.</summary>
+    /// <summary>The cache of prepared SQL statements that are used to write ledger entries.</summary>
     public SqliteStatements Prepared { get; }
 
     /// <summary>Opens or creates the ledger file. A corrupt or outdated file is replaced.</summary>

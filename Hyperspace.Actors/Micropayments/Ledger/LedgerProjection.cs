@@ -140,7 +140,7 @@ internal sealed class LedgerPage(LedgerFile file)
     /// <summary>The maximum number of events in one journal row.</summary>
     public const int MaxParts = 1 << 16;
 
-    /// <summary>Records a row's sequence number, and records a gap if the preceding number is missing.</summary>
+    /// <summary>Records a journal row's sequence number. If the number does not directly follow the entity's previous one, also records the gap.</summary>
     public void TrackSequence(JournalRow row)
     {
         var (sequenceNr, book) = LoadBook(row.PersistenceId);
@@ -152,7 +152,7 @@ internal sealed class LedgerPage(LedgerFile file)
         _books[row.PersistenceId] = (row.SequenceNr, book);
     }
 
-    /// <summary>Counts an event that produces no entry because this version cannot interpret it.</summary>
+    /// <summary>Counts an event that this version of Hyperspace cannot interpret. Such an event produces no ledger entry.</summary>
     public void Skip(string manifest) => _skipped[manifest] = _skipped.GetValueOrDefault(manifest) + 1;
 
     /// <summary>Writes an event's changes to the ledger and returns them. Returns null if the event cannot be applied.</summary>
@@ -198,7 +198,7 @@ internal sealed class LedgerPage(LedgerFile file)
         }
     }
 
-    /// <summary>Marks one of this peer's rounds as published to the mesh.</summary>
+    /// <summary>Marks one of this peer's settlement rounds as published to the mesh.</summary>
     public void MarkPublished(LedgerEvents.RoundPublished published) =>
         file.Execute("UPDATE rounds SET published = 1 WHERE start_ms = $start", ("$start", published.StartMs));
 
@@ -242,10 +242,10 @@ internal sealed class LedgerPage(LedgerFile file)
         }
     }
 
-    /// <summary>Returns the number of the first ledger entry for a journal position.</summary>
+    /// <summary>Returns the number assigned to the first ledger entry that the event at a journal position produces.</summary>
     public static long GetFirstEntryNumber(long ordering) => ordering * MaxParts;
 
-    /// <summary>Returns the ID of the first entry line for a journal position.</summary>
+    /// <summary>Returns the ID assigned to the first ledger line that the event at a journal position produces.</summary>
     public static long GetFirstLineId(long ordering) => GetFirstEntryNumber(ordering) * Entry.MaxLines;
 
     /// <summary>Parses an amount from its stored text form.</summary>

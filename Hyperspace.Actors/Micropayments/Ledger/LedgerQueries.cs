@@ -102,8 +102,8 @@ internal sealed class LedgerQueries(LedgerFile file)
             : null;
 
     /// <summary>
-    /// Finds the journal position at which a period ends. Searches after <paramref name="ordering"/> for the first ledger entry dated <paramref name="endMs"/>
-    /// or later, and returns the position just before that entry. Returns the ledger's current position if there is no such entry.
+    /// Returns the journal position at which a period ends. This is the position just before the first ledger entry dated <paramref name="endMs"/> or later.
+    /// Only entries after position <paramref name="ordering"/> are considered. If there is no such entry, returns the ledger's current position.
     /// </summary>
     public long GetLastOrderingBefore(long ordering, long endMs) =>
         file.QueryInt64(
@@ -154,7 +154,7 @@ internal sealed class LedgerQueries(LedgerFile file)
         ];
     }
 
-    /// <summary>Returns a counterparty's net debt over all closed rounds, in micro-units.</summary>
+    /// <summary>Returns a counterparty's net debt, summed over all closed settlement rounds, in micro-units.</summary>
     public long GetNetPosition(string counterparty, string currency) =>
         file.QueryInt64("SELECT micro FROM positions WHERE counterparty = $who AND currency = $currency", ("$who", counterparty), ("$currency", currency));
 

@@ -64,8 +64,8 @@ internal sealed class LedgerStore : IDisposable
     }
 
     /// <summary>
-    /// Loads the settlements received from other peers out of this peer's database, and writes later changes back to that database. Does nothing if the peer
-    /// has no database.
+    /// Keeps the settlements received from other peers in PostgreSQL. This method loads the stored settlements and arranges for later changes to be written
+    /// back. Does nothing if this peer does not use PostgreSQL.
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public void EnableReplication(Func<StoreOutboxWriter>? createWriter)

@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for an incoming channel. When the payer spends an amount, it is debited to the payer's <c>peer:</c> account and credited to income.
-/// The amount passes through the channel's clearing account on the way. The payer does not owe the unspent part of a voucher, because both sides close the
-/// channel at the spent amount. A payout from the escrow settles the payer's debt.
+/// Creates ledger entries for an incoming channel. An amount that the payer spends is debited to the payer's <c>peer:</c> account, passes through the channel's
+/// clearing account, and is credited to income. The payer does not owe the unspent part of a voucher, because only the spent amount is settled when the channel
+/// closes. A payout from the escrow settles the payer's debt.
 /// </summary>
 internal static class PayeePostings
 {

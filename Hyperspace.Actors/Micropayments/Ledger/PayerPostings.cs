@@ -119,8 +119,8 @@ internal static class PayerPostings
     }
 
     /// <summary>
-    /// Returns the ledger changes for a refund, which reverses both the debt to the payee and the session's expense. If the channel is already closed, only the
-    /// session's expense is reversed, because the final settlement did not include the refunded amount.
+    /// Returns the ledger changes for a refund. A refund reverses both the debt to the payee and the session's expense. If the channel is already closed, the
+    /// debt is left unchanged, because closing the channel already excluded the refunded amount.
     /// </summary>
     private static Posting PostRefunded(PayerBook book, PayerChannelEvents.Refunded e)
     {

@@ -17,7 +17,7 @@ internal sealed record Posting(Book? Book, Entry? Entry = null, PayerBook? Close
     /// <summary>The tool that earned the income, or null if there is none.</summary>
     public string? Tool { get; init; }
 
-    /// <summary>The change in the number of calls that this peer has sold.</summary>
+    /// <summary>The amount by which the count of calls that this peer has sold changes. A refund makes the value negative.</summary>
     public int Calls { get; init; }
 }
 
@@ -30,8 +30,8 @@ internal static class Postings
     private static readonly Posting Empty = new((Book?)null);
 
     /// <summary>
-    /// Returns the key under which the ledger stores its state for an event's channel, payment or transaction. The key is the persistence ID of the entity that
-    /// wrote the event. A suffix is added if that entity manages several such items.
+    /// Returns the key of the ledger's state for the channel, payment or transaction that an event is about. The key is the persistence ID of the entity that
+    /// wrote the event. If that entity manages several payments or transactions, a suffix tells them apart.
     /// </summary>
     public static string GetBookId(string persistenceId, object evt) =>
         evt is IChainEvent intent ? $"{persistenceId}/{intent.IntentId}"
@@ -83,8 +83,8 @@ internal static class Postings
         };
 
     /// <summary>
-    /// Returns the ledger changes for an event about an on-chain transaction. Only the fee is recorded here, and it is recorded even if the transaction
-    /// reverted. The transferred amount is recorded from the events of the actor that submitted the transaction.
+    /// Returns the ledger changes for an event about an on-chain transaction. Only the fee is recorded here, even if the transaction reverted. The transferred
+    /// amount is recorded separately, based on the events of the actor that submitted the transaction.
     /// </summary>
     private static Posting? FromEvent(IntentBook intent, object evt) =>
         evt switch

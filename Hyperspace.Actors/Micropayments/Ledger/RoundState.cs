@@ -6,7 +6,10 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <summary>Tracks which settlement rounds are closed and which are still unpublished. This type is immutable and does no I/O.</summary>
 internal sealed record RoundState
 {
-    /// <summary>The format of a round's name: the start of its period in UTC, such as <c>20261123T075000Z</c>. Names sort chronologically.</summary>
+    /// <summary>
+    /// The format of a settlement round's name. The name is the UTC start time of the round's period, such as <c>20261123T075000Z</c>. Names sort
+    /// chronologically.
+    /// </summary>
     public const string Format = "yyyyMMdd'T'HHmmss'Z'";
 
     /// <summary>The start of the latest round's period, in Unix milliseconds, or −1 if no round has been closed.</summary>
@@ -19,9 +22,9 @@ internal sealed record RoundState
     public ImmutableList<LedgerEvents.RoundClosed> Unpublished { get; init; } = [];
 
     /// <summary>
-    /// Returns the start time of the next settlement round. This is normally the start of the period that contains <paramref name="first"/>, the time of the
-    /// earliest payment not yet included in a round. Each period has at most one round. If that period already has one, the period after the latest round is
-    /// used instead.
+    /// Returns the start time of the next settlement round. Time is divided into fixed periods, and each period has at most one round. <paramref name="first"/>
+    /// is the time of the earliest payment that is not in a round yet. The next round normally uses the period that contains this time. If that period already
+    /// has a round, the next round uses the period after the latest round.
     /// </summary>
     public long GetRoundStart(DateTimeOffset first, TimeSpan period)
     {

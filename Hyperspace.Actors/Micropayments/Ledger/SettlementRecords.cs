@@ -25,7 +25,10 @@ public static class SettlementRecords
     /// <summary>The maximum size of a settlement envelope, in bytes.</summary>
     public const int MaxBytes = 96 * 1024;
 
-    /// <summary>The maximum number of lines in one settlement record. A round with more lines is published as several records, called parts.</summary>
+    /// <summary>
+    /// The maximum number of lines in one settlement record, where each line holds the net amount for one counterparty. A settlement round with more lines is
+    /// published as several records, called parts.
+    /// </summary>
     public const int MaxLines = 512;
 
     /// <summary>The maximum number of records (parts) into which one settlement round is split.</summary>
@@ -37,8 +40,8 @@ public static class SettlementRecords
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement is valid only if it arrives on the general settlements topic or
-    /// on the topic for its round.
+    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement record is valid only if it arrives on the general settlements
+    /// topic, or on the topic named after the record's settlement round.
     /// </summary>
     internal static RecordTopic<ReceivedSettlement> Topic { get; } = new(Validate);
 
@@ -51,8 +54,8 @@ public static class SettlementRecords
     }
 
     /// <summary>
-    /// Creates the signed envelopes that publish a settlement round. Counterparties that have only a wallet address and no peer ID are omitted. No peer could
-    /// cross-check their amounts, and payer addresses are private.
+    /// Creates the signed envelopes that publish a settlement round. Counterparties that have only a wallet address and no peer ID are omitted. This keeps
+    /// their addresses private, and no peer could confirm their amounts anyway.
     /// </summary>
     internal static IReadOnlyList<SignedEnvelope> Seal(PeerIdentity identity, LedgerEvents.RoundClosed round, HybridClock clock)
     {

@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Stores this peer's settlement rounds and the settlement records (parts) received from other peers. For each peer that has an account in this ledger, the
-/// table keeps the newest <see cref="MaxPartsPerCounterparty"/> records. For all other peers combined, it keeps the last <see cref="MaxStrangerParts"/>
-/// records. Received settlements never change a balance.
+/// Stores this peer's settlement rounds and the settlement records received from other peers. From each peer that has an account in this ledger, the table
+/// keeps the newest <see cref="MaxPartsPerCounterparty"/> records. From all remaining peers together, it keeps the last <see cref="MaxStrangerParts"/> records.
+/// Received records never change an account balance.
 /// </summary>
 internal sealed class SettlementTable(LedgerFile file, string self)
 {
@@ -17,15 +17,15 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// <summary>The maximum total number of settlement records that are kept from peers that have no account in this ledger.</summary>
     public const int MaxStrangerParts = 256;
 
-    /// <summary>The maximum number of this peer's rounds in one query result.</summary>
+    /// <summary>The maximum number of this peer's own settlement rounds that a query returns.</summary>
     public const int MaxRounds = 16;
 
     /// <summary>The maximum number of settlement records from other peers in one query result.</summary>
     public const int MaxReceivedParts = 64;
 
     /// <summary>
-    /// Stores a settlement record from another peer. If a record with the same author, round and part number is already stored, the one that was signed later
-    /// is kept.
+    /// Stores a settlement record from another peer. Two records with the same author, round and part number are versions of the same record. Only the version
+    /// that was signed later is kept.
     /// </summary>
     public void Store(ReceivedSettlement received)
     {
@@ -77,8 +77,8 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     }
 
     /// <summary>
-    /// Checks whether peers that paid each other reported matching amounts in their settlements. Each pair of peers is reported once. The peer whose settlement
-    /// comes first in the input is named first.
+    /// Checks whether peers that paid each other reported matching amounts in their settlements. The result lists each pair of peers once. Within a pair, the
+    /// peers are in the order in which their settlements appear in the input.
     /// </summary>
     public static IReadOnlyList<SettlementPair> Compare(IReadOnlyList<SettlementView> settlements)
     {
@@ -127,7 +127,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         return pairs;
     }
 
-    /// <summary>Converts one of this peer's rounds to the view that is returned to callers.</summary>
+    /// <summary>Converts one of this peer's settlement rounds to the view that is returned to callers.</summary>
     public static SettlementView ToView(string self, LedgerEvents.RoundClosed round, bool published) =>
         new(
             self,

@@ -3,8 +3,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Metering;
 
 /// <summary>
-/// The part of a channel's balance that one stream may spend. Other requests share the same balance, so the payer states this limit with each voucher. This
-/// type is thread-safe.
+/// The limit on how much of a payment channel's balance one stream may spend. The limit is needed because other requests share that balance. The payer sends
+/// the limit with each voucher. This type is thread-safe.
 /// </summary>
 /// <param name="limit">The allowance that the first voucher grants.</param>
 internal sealed class StreamAllowance(Amount limit)
@@ -33,7 +33,7 @@ internal sealed class StreamAllowance(Amount limit)
         raised.SetResult();
     }
 
-    /// <summary>Waits until the limit reaches the specified amount. Returns false on timeout.</summary>
+    /// <summary>Waits until the payer has raised the stream's spending limit to at least the specified amount. Returns false on timeout.</summary>
     public async Task<bool> WaitAsync(Amount limit, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         var deadline = Task.Delay(timeout, time, cancellationToken);

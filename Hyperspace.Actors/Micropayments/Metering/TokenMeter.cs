@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Micropayments.Metering;
 /// <summary>An event of a stream that is billed per token.</summary>
 internal abstract record MeteredEvent
 {
-    /// <summary>A batch of tokens that is paid for and can be delivered.</summary>
+    /// <summary>An event with a batch of the stream's output tokens, which are paid for and can be delivered.</summary>
     /// <param name="Texts">The tokens, in order.</param>
     /// <param name="Tokens">The total number of paid tokens in the stream, including this batch.</param>
     /// <param name="Cost">The total cost of the stream so far.</param>
@@ -40,9 +40,9 @@ internal abstract record MeteredEvent
 }
 
 /// <summary>
-/// Delivers the tokens of a stream as they are paid for. Before tokens are delivered, their cost is deducted from the channel's balance and written to the
-/// journal. Tokens that arrive during that write are paid for together in the next one. If the balance is too low, the meter requests a voucher and pauses. The
-/// token queue is bounded, so a pause also slows down the producer.
+/// Delivers the output tokens of a stream as they are paid for. Before tokens are delivered, their cost is deducted from the channel's balance and written to
+/// the journal. Tokens that arrive during a journal write are paid for together in the next write. If the balance is too low, the meter requests a voucher and
+/// pauses. The token queue is bounded, so a pause also slows down the producer.
 /// </summary>
 /// <param name="channels">The shard region of the payee's channels.</param>
 /// <param name="channelId">The channel that pays for the stream.</param>
@@ -73,7 +73,9 @@ internal sealed class TokenMeter(
 
     private long _paid;
 
-    /// <summary>Meters the stream until the queue is completed, the stream is stopped, or cancellation is requested.</summary>
+    /// <summary>
+    /// Charges for and delivers the stream's output tokens until the token queue is completed, the stream is stopped, or cancellation is requested.
+    /// </summary>
     public async IAsyncEnumerable<MeteredEvent> RunAsync(ChannelReader<string> tokens, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var buffered = new List<string>(MaxBatchSize);
@@ -140,8 +142,8 @@ internal sealed class TokenMeter(
     }
 
     /// <summary>
-    /// Pays for as many tokens as the channel's balance covers. If the balance covers none, this method still tries to pay for one token, because the resulting
-    /// refusal states the required amount.
+    /// Pays for as many output tokens as the channel's balance covers. If the balance covers none, this method still tries to pay for one token. That attempt
+    /// is refused, and the refusal states how much the payer must send.
     /// </summary>
     private async Task<(Reply<IVoucherReply> Reply, int Count)> PayAsync(int count)
     {
@@ -164,8 +166,8 @@ internal sealed class TokenMeter(
         );
 
     /// <summary>
-    /// Returns how many more tokens can be paid for without the stream's total cost exceeding <paramref name="limit"/>. The result is at most
-    /// <paramref name="max"/>. More tokens never cost less, so this method uses a binary search.
+    /// Returns how many more output tokens can be paid for, up to <paramref name="max"/>, while the stream's total cost stays within <paramref name="limit"/>.
+    /// The cost never decreases as tokens are added, so this method can use a binary search.
     /// </summary>
     private int CountAffordable(Amount limit, int max)
     {

@@ -27,7 +27,10 @@ internal static class AuthParams
         return text.ToString();
     }
 
-    /// <summary>Returns the parameters of each challenge of the specified scheme. The header value can contain challenges of several schemes.</summary>
+    /// <summary>
+    /// Parses a header value and returns the parameters of each challenge that uses the specified authentication scheme. The value can also contain challenges
+    /// of other schemes.
+    /// </summary>
     /// <exception cref="FormatException">The header value is not a valid list of challenges.</exception>
     public static IReadOnlyList<IReadOnlyDictionary<string, string>> Read(string header, string scheme)
     {
@@ -157,7 +160,8 @@ internal static class AuthParams
     }
 
     /// <summary>
-    /// Skips a <c>token68</c> value (RFC 9110, section 11.2). A challenge can contain such a value instead of parameters, and the challenge ends after it.
+    /// Skips a <c>token68</c> value (RFC 9110, section 11.2). A challenge can contain such a value instead of parameters. In that case, the value is the last
+    /// part of the challenge.
     /// </summary>
     private static void SkipToken68(string text, ref int position)
     {

@@ -6,8 +6,8 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// The secret key that authenticates challenge IDs, so that a peer does not have to store the challenges that it issues. An ID is base64url(HMAC-SHA256(secret,
-/// realm|method|intent|request|expires|digest|opaque)), with missing parts left empty.
+/// The secret key from which the IDs of payment challenges are computed. A peer can therefore recognize its own challenges without storing them. An ID is the
+/// base64url-encoded HMAC-SHA256 of <c>realm|method|intent|request|expires|digest|opaque</c>, with missing parts left empty.
 /// </summary>
 internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
 {
@@ -16,7 +16,7 @@ internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
 
     private const int Size = 32;
 
-    /// <summary>Loads the key from a data directory, or creates it on first use in a file that only the owner can read.</summary>
+    /// <summary>Loads the key from a data directory. On first use, creates the key and saves it in a file that only the owner can read.</summary>
     /// <exception cref="InvalidDataException">The file does not contain a valid key.</exception>
     public static ChallengeKey LoadOrCreate(string dataDirectory)
     {

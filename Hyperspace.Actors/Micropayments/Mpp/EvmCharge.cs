@@ -6,8 +6,8 @@ using Hyperspace.Actors.Evm;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// Implements the MPP <c>evm</c> method with the <c>charge</c> intent, in which one EIP-3009 authorization pays for one request. The nonce is a hash of the
-/// challenge's ID and realm, which binds the authorization to a single challenge.
+/// Implements MPP payments with the method <c>evm</c> and the intent <c>charge</c>, in which one EIP-3009 authorization pays for one request. The
+/// authorization's nonce is a hash of the challenge's ID and realm, so the authorization is valid for only one challenge.
 /// </summary>
 internal static class EvmCharge
 {
@@ -38,16 +38,22 @@ internal static class EvmCharge
             ["recipient"] = Hex.Encode(recipient),
         };
 
-    /// <summary>Computes the authorization nonce for a challenge as the draft defines it: keccak256(id ‖ realm).</summary>
+    /// <summary>
+    /// Computes the authorization nonce for a challenge, as the MPP draft specification defines it. The nonce is the keccak256 hash of the challenge's ID
+    /// followed by its realm.
+    /// </summary>
     public static byte[] ComputeNonce(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(id + realm));
 
     /// <summary>
-    /// Computes the authorization nonce as version 0.13 and later of the mppx library do. The nonce is the keccak256 hash of a JSON array that contains the
-    /// challenge's ID and realm.
+    /// Computes the authorization nonce in the same way as the mppx library, version 0.13 and later. The nonce is the keccak256 hash of a JSON array that
+    /// contains the challenge's ID and realm.
     /// </summary>
     public static byte[] ComputeFramedNonce(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(CanonicalJson.Write(new JsonArray(id, realm))));
 
-    /// <summary>Returns whether a nonce belongs to a challenge. Both the draft's formula and the mppx library's formula are accepted.</summary>
+    /// <summary>
+    /// Returns whether a nonce was derived from a challenge. The MPP draft specification and the mppx library derive nonces differently, and both forms are
+    /// accepted.
+    /// </summary>
     public static bool IsNonceForChallenge(ReadOnlySpan<byte> nonce, MppChallenge challenge) =>
         nonce.SequenceEqual(ComputeNonce(challenge.Id, challenge.Realm)) || nonce.SequenceEqual(ComputeFramedNonce(challenge.Id, challenge.Realm));
 
@@ -65,8 +71,8 @@ internal static class EvmCharge
 internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadOnlyMemory<byte> Signature)
 {
     /// <summary>
-    /// Converts the authorization to JSON. For MPP, pass a type, and the result includes that type and the signature. For x402, pass no type, and the result
-    /// includes neither.
+    /// Converts the authorization to JSON. For MPP, pass a value for the <c>type</c> field. The result then includes that field and the signature. For x402,
+    /// pass no value, and both are omitted.
     /// </summary>
     public JsonObject ToJson(string? type = null)
     {

@@ -15,11 +15,12 @@ internal static class EvmText
     /// <summary>Returns the CAIP-2 identifier of a chain.</summary>
     public static string FormatNetwork(ulong chainId) => EvmNetwork + chainId.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Returns a payer's did:pkh identifier, as used in the MPP source field.</summary>
+    /// <summary>Returns a payer's <c>did:pkh</c> identifier, which MPP uses in the <c>source</c> field.</summary>
     public static string FormatSource(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{FormatNetwork(chainId)}:{Hex.Encode(address)}";
 
     /// <summary>
-    /// Parses <c>0x</c> followed by exactly <paramref name="size"/> bytes in hex. Case is ignored, because checksums only protect against human error.
+    /// Parses <c>0x</c> followed by exactly <paramref name="size"/> bytes in hex. Case is ignored. The mixed-case checksum of an address is not verified,
+    /// because it only protects against human error.
     /// </summary>
     public static bool TryParseBytes(string? text, int size, [NotNullWhen(true)] out byte[]? bytes)
     {

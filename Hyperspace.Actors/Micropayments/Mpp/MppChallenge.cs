@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
 /// A challenge of the <c>Payment</c> HTTP authentication scheme (draft-httpauth-payment). The challenge specifies the amount, method and deadline of a payment.
-/// Its values are kept exactly as they were sent, so that the copy that a client sends back can be compared byte for byte.
+/// A client sends the challenge back with its payment. The values are kept exactly as sent, so that the returned copy can be compared byte for byte.
 /// </summary>
 /// <param name="Id">The challenge ID, which the payee derives from the other parameters.</param>
 /// <param name="Realm">The realm of the server that requests payment, such as <c>api.example.com</c>.</param>
@@ -21,7 +21,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
     /// <summary>A human-readable description of the payment.</summary>
     public string? Description { get; init; }
 
-    /// <summary>The RFC 9530 digest of the body of the request that requires payment, in the form <c>sha-256=:…:</c>.</summary>
+    /// <summary>The hash of the HTTP request's body, as an RFC 9530 digest in the form <c>sha-256=:…:</c>.</summary>
     public string? Digest { get; init; }
 
     /// <summary>The expiry time of the challenge, in RFC 3339 format.</summary>
@@ -72,7 +72,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
         return json;
     }
 
-    /// <summary>Parses the copy of the challenge that a credential contains. Returns null if a member is missing or is not a string.</summary>
+    /// <summary>Parses a challenge that a client sent back in its credential. Returns null if a JSON member is missing or is not a string.</summary>
     public static MppChallenge? FromJson(JsonObject json)
     {
         if (json.Any(member => member.Value is not JsonValue value || value.GetValueKind() != System.Text.Json.JsonValueKind.String))

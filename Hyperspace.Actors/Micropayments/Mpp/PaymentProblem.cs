@@ -17,22 +17,22 @@ internal sealed record PaymentProblem(string Kind, string Title, int Status, str
     /// <summary>Creates the problem for a request that has no payment.</summary>
     public static PaymentProblem Required(string detail) => new("payment-required", "Payment Required", 402, detail);
 
-    /// <summary>Creates the problem for a payment amount or balance that is too low.</summary>
+    /// <summary>Creates the error response for a payment amount or balance that is too low.</summary>
     public static PaymentProblem Insufficient(string detail) => new("payment-insufficient", "Payment Insufficient", 402, detail);
 
-    /// <summary>Creates the problem for a challenge or authorization that has expired or is about to expire.</summary>
+    /// <summary>Creates the error response for a challenge or authorization that has expired or is about to expire.</summary>
     public static PaymentProblem Expired(string detail) => new("payment-expired", "Payment Expired", 402, detail);
 
-    /// <summary>Creates the problem for a proof of payment that is invalid or was already used.</summary>
+    /// <summary>Creates the error response for a proof of payment that is invalid or was already used.</summary>
     public static PaymentProblem NotVerified(string detail) => new("verification-failed", "Verification Failed", 402, detail);
 
-    /// <summary>Creates the problem for a credential that cannot be parsed.</summary>
+    /// <summary>Creates the error response for a credential that cannot be parsed.</summary>
     public static PaymentProblem Malformed(string detail) => new("malformed-credential", "Malformed Credential", 402, detail);
 
-    /// <summary>Creates the problem for a challenge that this peer did not issue, or issued for a different request.</summary>
+    /// <summary>Creates the error response for a challenge that was not issued by this peer, or was issued for a different request.</summary>
     public static PaymentProblem InvalidChallenge(string detail) => new("invalid-challenge", "Invalid Challenge", 402, detail);
 
-    /// <summary>Creates the problem for a payment method that was not offered.</summary>
+    /// <summary>Creates the error response for a payment method that was not offered.</summary>
     public static PaymentProblem Unsupported(string detail) => new("method-unsupported", "Method Unsupported", 400, detail);
 
     /// <summary>Converts the problem to JSON.</summary>

@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Micropayments.Sessions;
 /// <summary>The operation that an MPP session client requests in the <c>action</c> field of its payload.</summary>
 internal enum SessionAction
 {
-    /// <summary>Starts using a channel that the client opened in the escrow. The payload includes the first voucher.</summary>
+    /// <summary>The client starts using a payment channel that it has already opened in the escrow. The payload includes the first voucher.</summary>
     Open,
 
     /// <summary>Reports that the client increased the deposit in the escrow.</summary>
@@ -24,13 +24,13 @@ internal enum SessionAction
     /// <summary>Submits a voucher for this request or for a paused stream.</summary>
     Voucher,
 
-    /// <summary>Settles the voucher's amount and refunds the rest of the deposit.</summary>
+    /// <summary>Closes the channel. The payee receives the voucher's amount, and the rest of the deposit is refunded to the payer.</summary>
     Close,
 }
 
 /// <summary>
-/// A variant of the MPP session protocol. One variant follows the EVM session draft and uses the chain's native escrow contract. The other follows
-/// <c>sessionLegacy</c> of the mppx library and uses the legacy escrow contract.
+/// One of two variants of the MPP session protocol. The first follows the draft specification for EVM sessions and uses the standard escrow contract. The
+/// second follows the mppx library's <c>sessionLegacy</c> method and uses the legacy escrow contract.
 /// </summary>
 /// <param name="Method">The MPP payment method.</param>
 /// <param name="Domain">The EIP-712 domain of the vouchers.</param>
@@ -42,7 +42,7 @@ internal sealed record SessionProfile(string Method, ChannelDomain Domain)
     /// <summary>All supported session profiles.</summary>
     public static IReadOnlyList<SessionProfile> All { get; } = [new(EvmCharge.Method, ChannelDomain.Native), new("tempo", ChannelDomain.Legacy)];
 
-    /// <summary>Returns the chain's escrow address for this profile, or null if the chain has no such escrow.</summary>
+    /// <summary>Returns the address of the escrow contract that this protocol variant uses on a chain, or null if the chain has no such contract.</summary>
     public ReadOnlyMemory<byte>? GetEscrow(ChainOptions chain) => Domain == ChannelDomain.Native ? chain.Escrow : chain.LegacyEscrow;
 }
 
@@ -54,7 +54,9 @@ internal sealed record SessionProfile(string Method, ChannelDomain Domain)
 /// <param name="ChannelId">The channel that the client claims to have, or null if the client did not specify one.</param>
 internal sealed record SessionRoute(string Path, Amount UnitPrice, Amount SuggestedDeposit, string Description, ChannelId? ChannelId);
 
-/// <summary>A session credential for a challenge that this peer issued. The voucher is not verified until it reaches the channel.</summary>
+/// <summary>
+/// A client's response to an MPP session challenge that this peer issued. The voucher in it has not been verified yet. The payment channel verifies it later.
+/// </summary>
 /// <param name="ChallengeId">The ID of the challenge.</param>
 /// <param name="Profile">The session protocol variant.</param>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
@@ -72,7 +74,7 @@ internal sealed record SessionCredential(
 
 /// <summary>
 /// Issues MPP session challenges and validates the credentials that clients return. Challenges do not expire, because a client reuses one challenge for its
-/// entire session. This is safe because the channel validates each voucher. This type is stateless and thread-safe.
+/// entire session. Reuse is safe because the payment channel validates each voucher separately. This type is stateless and thread-safe.
 /// </summary>
 internal sealed class SessionVerifier(
     PayOptions options,

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Watch;
 
 /// <summary>
-/// Polls every incoming on-chain channel, at startup and then periodically, and claims the earned funds before the payer can withdraw them. The actor keeps no
-/// state of its own. It relies on the channel actors and chain actors, and every command that it sends them is idempotent.
+/// Polls every incoming on-chain channel, at startup and then periodically. The actor claims the funds that this peer has earned before the payer can withdraw
+/// them. It keeps no state of its own. Instead it relies on the channel actors and chain actors, and sends them only idempotent commands.
 /// </summary>
 internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 {

@@ -11,20 +11,29 @@ internal enum ChannelWatchAction
     /// <summary>No action is needed.</summary>
     None,
 
-    /// <summary>The payer has asked to close the channel, so the full accepted amount must be claimed before the escrow's grace period ends.</summary>
+    /// <summary>
+    /// Closes the channel, because the payer has asked the escrow to close it. This peer must claim the full amount of its accepted vouchers before the
+    /// escrow's grace period ends.
+    /// </summary>
     Close,
 
-    /// <summary>Settles the channel, because the unsettled amount is large enough to justify a transaction.</summary>
+    /// <summary>Claims the earned funds from the escrow, because the unclaimed amount is large enough to justify a transaction.</summary>
     Settle,
 }
 
 /// <summary>The policy that determines when incoming on-chain channels are checked, settled and closed.</summary>
 internal sealed record ChannelWatchPolicy
 {
-    /// <summary>The polling interval. The value must be much shorter than the grace period, <see cref="EscrowCalls.CloseGraceSeconds"/>.</summary>
+    /// <summary>
+    /// The interval between checks of each channel. It must be much shorter than the time that a payee has to claim its funds after a close request
+    /// (<see cref="EscrowCalls.CloseGraceSeconds"/>).
+    /// </summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The accepted but unsettled amount that triggers a settlement, in micro-units.</summary>
+    /// <summary>
+    /// The threshold, in micro-units, at which this peer claims its funds from the escrow. It applies to the amount of accepted vouchers that has not been
+    /// claimed yet.
+    /// </summary>
     public ulong SettleThresholdMicro { get; init; } = 1_000_000;
 
     /// <summary>Returns the action to take for a channel whose state was just refreshed from the escrow.</summary>
@@ -42,8 +51,8 @@ internal sealed record ChannelWatchPolicy
         };
 
     /// <summary>
-    /// Creates the command for a transaction that claims the highest voucher. Returns null if no voucher exceeds the settled amount. The command's ID is
-    /// derived from the voucher, so submitting it again does not create a second transaction.
+    /// Creates the command for a transaction that claims the highest voucher from the escrow. Returns null if there is nothing new to claim. The command's ID
+    /// is derived from the voucher, so submitting the command again does not create a second transaction.
     /// </summary>
     public static ChainCommands.Submit? CreateSettleCommand(HighestVoucher highest) =>
         highest is { OnChain: true, Voucher: { } voucher } && voucher.CumulativeMicro > highest.SettledMicro

@@ -205,12 +205,12 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
 /// <param name="Units">The amount, in token units.</param>
 internal sealed record X402Settled(ulong ChainId, ReadOnlyMemory<byte> Payer, ulong Units)
 {
-    /// <summary>The <see cref="ErrorReason"/> value that means the payment was valid but was refunded because the tool failed. The refund is final.</summary>
+    /// <summary>The <see cref="ErrorReason"/> value for a valid payment that was refunded because the tool failed. The refund is final.</summary>
     public const string ToolFailed = "tool_failed";
 
     /// <summary>
-    /// The reason why nothing was charged, or null if the payment was charged. Even a charged payment has no transaction hash in the response, because it is
-    /// settled on chain later.
+    /// The reason why nothing was charged, or null if the payer was charged. The response never contains a transaction hash, even on success, because payments
+    /// are settled on chain later.
     /// </summary>
     public string? ErrorReason { get; init; }
 

@@ -40,14 +40,14 @@ internal static class X402Version1
     };
 
     /// <summary>
-    /// Returns the network name that x402 version 1 uses for a chain. If the chain has no such name, returns its version 2 identifier, which version 1 clients
-    /// report as an unknown network.
+    /// Returns the network name that x402 version 1 uses for a chain. If the chain has no such name, returns the identifier that version 2 uses. A version 1
+    /// client reports that identifier as an unknown network.
     /// </summary>
     public static string GetNetworkName(ulong chainId) => NetworkNames.GetValueOrDefault(chainId, EvmText.FormatNetwork(chainId));
 
     /// <summary>
-    /// Adds the payment requirements to the body of a 402 response. Clients reject all payment options if one of them has an unknown network. Chains without a
-    /// version 1 name are therefore omitted, unless no chain has such a name.
+    /// Adds the payment requirements to the body of a 402 response. Chains that have no network name in x402 version 1 are omitted, because a single unknown
+    /// network makes clients reject all payment options. If none of the chains has a name, all of them are included.
     /// </summary>
     public static void AddTo(JsonObject body, X402PaymentRequired required)
     {

@@ -29,7 +29,9 @@ internal static class ModelEmbedder
         return model is not OnnxModel || OnnxLibrary.IsAvailable(out reason);
     }
 
-    /// <summary>Creates an embedding generator for a model that passes <see cref="CanRun"/>. The generator does not retry failed requests.</summary>
+    /// <summary>
+    /// Creates an embedding generator for a model. Check the model with <see cref="CanRun"/> first. The generator does not retry failed requests.
+    /// </summary>
     public static IEmbeddingGenerator<string, Embedding<float>> Create(IEmbeddingModel model) =>
         model switch
         {

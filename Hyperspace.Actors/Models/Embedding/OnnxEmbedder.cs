@@ -4,8 +4,8 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Actors.Models.Embedding;
 
 /// <summary>
-/// Generates embeddings with a local ONNX model. The model is loaded on first use, on a thread pool thread. Texts are embedded in small batches, so a search
-/// query waits for at most one batch even while many texts are being indexed. Requires <see cref="OnnxLibrary"/>.
+/// Generates embeddings with a local ONNX model. The model is loaded on first use, on a thread pool thread. Texts are embedded in small batches. A search query
+/// therefore waits for at most one batch, even while many texts are being indexed. Requires the native library that <see cref="OnnxLibrary"/> loads.
 /// </summary>
 internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string, Embedding<float>>
 {

@@ -4,8 +4,8 @@ using Microsoft.ML.OnnxRuntime;
 namespace Hyperspace.Actors.Models.Embedding;
 
 /// <summary>
-/// Locates and loads the native ONNX Runtime library. The library is large and platform-specific, so Hyperspace does not ship it. The user installs it on the
-/// system's library search path or sets its path in <see cref="PathVariable"/>.
+/// Locates and loads the native ONNX Runtime library. The library is large and platform-specific, so Hyperspace does not ship it. The user either installs it
+/// on the system's library search path, or sets its path in the environment variable named by <see cref="PathVariable"/>.
 /// </summary>
 internal static class OnnxLibrary
 {

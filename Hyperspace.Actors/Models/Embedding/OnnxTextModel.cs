@@ -65,7 +65,8 @@ internal sealed class OnnxTextModel : IDisposable
     }
 
     /// <summary>
-    /// Returns one vector per text. If the model outputs a sentence embedding, that embedding is used. If it outputs one vector per token, their mean is used.
+    /// Returns one vector per text. If the model outputs an embedding for the whole sentence, this method returns that embedding. If the model outputs one
+    /// vector per token, this method returns the mean of those vectors.
     /// </summary>
     /// <exception cref="ModelResponseException">Inference failed or the model's output has an unsupported type or shape.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>

@@ -4,7 +4,7 @@ using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Models.Embedding;
 
-/// <summary>The configured embedding model, loaded once and shared by all components of a peer that compare texts. This type is thread-safe.</summary>
+/// <summary>The configured embedding model. A peer loads it once and shares it among all components that compare texts. This type is thread-safe.</summary>
 internal sealed class TextEmbedder : IDisposable
 {
     private readonly IEmbeddingModel _model;

@@ -19,7 +19,7 @@ internal interface IJournalReader : IDisposable
     /// </summary>
     IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue);
 
-    /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>, ordered by their first event, newest first.</summary>
+    /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>. The id whose first event is the most recent comes first.</summary>
     IReadOnlyList<string> GetNewestPersistenceIds(string prefix, int limit);
 
     /// <summary>Returns the event at the given position, or null if there is none.</summary>

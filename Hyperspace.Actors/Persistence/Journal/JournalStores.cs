@@ -23,7 +23,7 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore defaultStore
     /// </summary>
     public int MaxFailures { get; init; } = 10;
 
-    /// <summary>Returns the store for the plugin with the given configuration.</summary>
+    /// <summary>Returns the store for a journal or snapshot plugin, given the plugin's configuration.</summary>
     public static TStore For(ActorSystem system, Config plugin) =>
         system.Settings.Setup.Get<JournalStores<TStore>>().Value.GetStore(plugin.GetString(PluginId));
 

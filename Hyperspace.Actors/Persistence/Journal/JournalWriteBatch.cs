@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Persistence.Journal;
 /// <param name="Results">One entry per atomic write: null on success, or the exception that Akka reports to the persistent actor as a rejection.</param>
 internal sealed record JournalWriteBatch(IReadOnlyList<(IPersistentRepresentation Event, JournalPayload Payload)> Events, IImmutableList<Exception> Results)
 {
-    /// <summary>The outcomes of paid calls that are attached to the events and must be stored with them.</summary>
+    /// <summary>The results of paid calls that are attached to the events in this batch. They must be stored in the same commit as the events.</summary>
     public IEnumerable<PaidOutcome> Outcomes => Events.SelectMany(e => e.Event.Payload is IHasPaidOutcomes ended ? ended.Outcomes : []);
 
     /// <summary>Serializes a batch of atomic writes. If one event cannot be serialized, its whole atomic write is rejected.</summary>

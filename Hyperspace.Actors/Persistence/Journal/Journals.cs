@@ -4,8 +4,8 @@ namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
 /// The plugin ids of the journals and snapshot stores. Payments have a separate journal, which flushes each commit to disk before acknowledging it (SQLite
-/// <c>synchronous=FULL</c>). The default journal uses <c>synchronous=NORMAL</c>. It survives a process crash but may lose its latest commits in a power
-/// failure.
+/// <c>synchronous=FULL</c>). The default journal uses <c>synchronous=NORMAL</c>. With that setting, commits survive a process crash, but the latest ones may be
+/// lost in a power failure.
 /// </summary>
 public static class Journals
 {

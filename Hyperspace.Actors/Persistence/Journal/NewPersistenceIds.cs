@@ -37,7 +37,10 @@ internal sealed class NewPersistenceIds(bool isOnlyWriter) : IExtension
     /// <summary>Returns whether an id is known to have no events.</summary>
     public bool Contains(string persistenceId) => _ids.ContainsKey(persistenceId);
 
-    /// <summary>Removes an id, because events may be written under it from now on. Returns whether the id was known to have no events.</summary>
+    /// <summary>
+    /// Stops tracking a persistence id as new, because events may be written under it from now on. Returns true if the id was still tracked, which means that
+    /// it has no events yet.
+    /// </summary>
     public bool TryRemove(string persistenceId) => _ids.TryRemove(persistenceId, out _);
 
     private sealed class Provider : ExtensionIdProvider<NewPersistenceIds>

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// An event of the payments journal that has the outcomes of paid calls attached. The outcomes are written in the same commit as the event, but they are stored
-/// separately from the serialized event.
+/// An event in the payments journal that carries the results of paid calls. The results are written in the same commit as the event, but they are not part of
+/// the serialized event.
 /// </summary>
 internal interface IHasPaidOutcomes
 {
@@ -25,25 +25,28 @@ internal abstract record CallEnded : IHasPaidOutcomes
 }
 
 /// <summary>
-/// Limits on how many outcomes of paid calls are stored alongside the payments journal. Large outcomes have a separate quota so that they do not evict small
-/// ones.
+/// Limits on how many results of paid calls are stored next to the payments journal. Large results have a separate quota, so that they do not evict small ones.
 /// </summary>
 internal static class OutcomeLimits
 {
-    /// <summary>The size, in bytes, above which an outcome counts as large.</summary>
+    /// <summary>The size, in bytes, above which the stored result of a paid call counts as large. Large results have a separate quota.</summary>
     public const int LargeThresholdBytes = 256 * 1024;
 
-    /// <summary>The maximum total size of all outcomes that are not large, in bytes. The oldest are evicted first.</summary>
+    /// <summary>
+    /// The maximum total size of the stored results of paid calls, in bytes. Large results are excluded, because they have a separate quota. The oldest results
+    /// are evicted first.
+    /// </summary>
     public const int MaxTotalBytes = 32 * 1024 * 1024;
 
     /// <summary>The maximum total size of all large outcomes, in bytes.</summary>
     public const int MaxTotalLargeBytes = 64 * 1024 * 1024;
 
-    /// <summary>The time for which an outcome is stored. A caller that lost a response is expected to retry well within this time.</summary>
+    /// <summary>How long the result of a paid call is stored. A caller that lost the response is expected to retry well within this time.</summary>
     public static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// The number of bytes added to the size of each outcome when it is counted against the quota. This limits how many very small outcomes can be stored.
+    /// The fixed number of bytes that each stored result counts toward the quota, in addition to its own size. This limits how many very small results can be
+    /// stored.
     /// </summary>
     internal const int RowOverheadBytes = 256;
 }
@@ -52,7 +55,7 @@ internal static class OutcomeLimits
 /// <param name="find">Looks up the outcome for a caller and a request id. Returns null if the outcome was never stored or has been evicted.</param>
 internal sealed class PaidOutcomes(Func<string, string, Task<byte[]?>> find) : Setup
 {
-    /// <summary>Returns the outcome reader for an actor system's journal.</summary>
+    /// <summary>Returns the instance that reads the results of paid calls from an actor system's journal.</summary>
     public static PaidOutcomes For(ActorSystem system) => system.Settings.Setup.Get<PaidOutcomes>().Value;
 
     /// <summary>Returns the stored outcome of a request, or null if there is none.</summary>

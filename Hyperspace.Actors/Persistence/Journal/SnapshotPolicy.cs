@@ -1,8 +1,9 @@
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// Decides when to take a snapshot of a large state. A snapshot is due after a minimum number of events, and only if those events together are at least as
-/// large as the snapshot. As a result, snapshots never take more bytes to write than the events did. Recovery reads at most about twice the snapshot's size.
+/// Decides when to take a snapshot of a large state. A snapshot is due when a minimum number of events have been written since the last one. Their total size
+/// must also be at least the size of the snapshot. As a result, no more bytes are written for snapshots than for events. Recovery reads at most about twice the
+/// snapshot's size.
 /// </summary>
 /// <param name="minEvents">The minimum number of events between two snapshots.</param>
 internal sealed class SnapshotPolicy(int minEvents)

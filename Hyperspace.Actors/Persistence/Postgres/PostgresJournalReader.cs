@@ -5,8 +5,8 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
 /// Reads all events of a PostgreSQL journal in order of position. Several processes commit independently, so an event can become visible after events with
-/// higher positions. When the reader finds a gap in the positions, it waits for the writes in progress to complete. A gap that still exists after that will
-/// never be filled.
+/// higher positions. When the reader finds a gap in the positions, it waits for the writes in progress to complete. If the gap is still there afterward, no
+/// event will ever fill it.
 /// </summary>
 internal sealed class PostgresJournalReader(string connection, string journal) : IJournalReader
 {
@@ -44,8 +44,8 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
         Rows($"SELECT {Columns} FROM {_events} WHERE ordering > $1 AND ordering <= $2 ORDER BY ordering LIMIT $3", ordering, last, limit);
 
     /// <summary>
-    /// Waits for the writes in progress to complete and returns the highest journal position. This method uses an advisory lock instead of a table lock. A
-    /// table lock would also have to wait for any running vacuum, and it would block all writers while waiting.
+    /// Waits for the writes in progress to complete and returns the highest journal position. This method uses an advisory lock instead of a table lock.
+    /// Acquiring a table lock would require waiting for any running <c>VACUUM</c>, and all writers would be blocked during that wait.
     /// </summary>
     private long WaitForWriters()
     {

@@ -23,8 +23,8 @@ internal static class PostgresOutcomes
     private static readonly (string Insert, string Forget) Large = GetStatements("hyperspace.large_outcomes");
 
     /// <summary>
-    /// Returns the statements that store a call's outcome in the same transaction as its journal event. The statements are safe to repeat after a database
-    /// outage, because readers still get the same outcome.
+    /// Returns the statements that store a call's outcome in the same transaction as the call's journal event. The statements are safe to repeat after a
+    /// database outage, because running them twice does not change what readers see.
     /// </summary>
     public static IEnumerable<PostgresWrite> CreateWrites(PaidOutcome outcome, DateTimeOffset now)
     {

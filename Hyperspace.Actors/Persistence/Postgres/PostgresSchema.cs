@@ -11,7 +11,7 @@ internal static class PostgresSchema
 {
     /// <summary>
     /// The SQL that creates the tables for stores that are not event-sourced. A deleted row remains as a tombstone for a while, so that each process can apply
-    /// the deletion to its local copy. The <c>purged</c> column holds the number of the last commit whose tombstones may have been removed.
+    /// the deletion to its local copy. The <c>purged</c> column holds a commit number. Tombstones written up to that commit may already have been removed.
     /// </summary>
     private const string StoreTables = """
         CREATE TABLE hyperspace.store_writers (store text, writer uuid, change bigint NOT NULL, purged bigint NOT NULL, PRIMARY KEY (store, writer));
@@ -27,16 +27,18 @@ internal static class PostgresSchema
         CREATE INDEX store_rows_deleted ON hyperspace.store_rows (store, deleted) WHERE deleted IS NOT NULL;
         """;
 
-    /// <summary>The id of the advisory lock that the leader holds on a dedicated connection.</summary>
+    /// <summary>
+    /// The id of the PostgreSQL advisory lock that marks a process as the peer's leader. The leader holds the lock on a dedicated connection.
+    /// </summary>
     public const long LeaderLockId = 0x6879_7065_7201;
 
     /// <summary>
-    /// The id of the advisory lock that every write holds in shared mode. A new leader takes the lock exclusively to wait for writes that began under earlier
-    /// leaders. A journal reader takes it exclusively to make sure that no write in progress can still fill a gap in the positions.
+    /// The id of the advisory lock that every write holds in shared mode. Taking the lock exclusively therefore waits for all writes in progress. A new leader
+    /// does this to wait for the writes of earlier leaders. A journal reader does this to confirm that a gap in the event positions is permanent.
     /// </summary>
     public const long FencingLockId = 0x6879_7065_7202;
 
-    /// <summary>The SQLSTATE code with which a write is rejected if it belongs to the term of an earlier leader.</summary>
+    /// <summary>The SQLSTATE code for a write that is rejected because it was issued under an earlier leader of the cluster.</summary>
     public const string FencedErrorCode = "HS001";
 
     private const int MaxAttempts = 12;

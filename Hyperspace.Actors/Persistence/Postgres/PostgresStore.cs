@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 /// <param name="Parameters">The parameter values.</param>
 internal sealed record PostgresWrite(string Sql, string RetrySql, IReadOnlyList<object> Parameters)
 {
-    /// <summary>Creates a write from an idempotent statement, which can be retried unchanged.</summary>
+    /// <summary>Creates a write from an idempotent SQL statement. Because the statement is idempotent, a retry uses it unchanged.</summary>
     public PostgresWrite(string sql, params IReadOnlyList<object> parameters)
         : this(sql, sql, parameters) { }
 }
@@ -180,7 +180,7 @@ internal sealed class PostgresStore(string connectionString, long term, string j
 
     private sealed record Write(IReadOnlyList<PostgresWrite> Statements)
     {
-        /// <summary>Whether an earlier attempt may have been committed although the server did not confirm it.</summary>
+        /// <summary>Whether an earlier attempt at this write may have been committed, even though no confirmation arrived from the server.</summary>
         public bool MayBeCommitted { get; set; }
 
         public TaskCompletionSource Committed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,8 +5,8 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
-/// A store that keeps its data in tables instead of an event journal. If the peer uses a database, the store's rows are in that database. Each process then
-/// keeps a copy of the rows in a local file, called a mirror (ADR-0059).
+/// A store that keeps its data in tables instead of an event journal. If the peer uses PostgreSQL, the store's rows are kept there. Each process then has a
+/// copy of the rows in a local SQLite file, called a mirror (ADR-0059).
 /// </summary>
 /// <param name="FileName">The name of the mirror file in the data directory, which is also the store's name in the database.</param>
 /// <param name="Open">Opens the file at a path and creates its tables.</param>
@@ -14,18 +14,18 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 internal sealed record SharedStore(string FileName, Func<string, SqliteConnection> Open, IReadOnlyList<string> Tables)
 {
     /// <summary>
-    /// The name of the storage format in which stores are kept as database rows. A build declares this name to show that it supports the format. See
-    /// <see cref="DatabaseOptions.Formats"/>.
+    /// The name of the storage format that keeps a store's data as PostgreSQL rows. A build of Hyperspace lists this name to show that it supports the format.
+    /// See <see cref="DatabaseOptions.Formats"/>.
     /// </summary>
     public const string Format = "rows:1";
 
     /// <summary>
-    /// A function that prepares a SQLite connection before rows from the peer's database are written through it. The connection then keeps derived data, such
-    /// as a full-text index, up to date.
+    /// A function that sets up a SQLite connection to keep derived data, such as a full-text index, up to date. It is called before the connection writes rows
+    /// copied from PostgreSQL.
     /// </summary>
     public Action<SqliteConnection> MaintainIndexes { get; init; } = _ => { };
 
-    /// <summary>Returns a factory for the writer that copies this store's changes to the peer's database. Returns null if the peer has no database.</summary>
+    /// <summary>Returns a factory for the writer that copies this store's changes to PostgreSQL. Returns null if the peer does not use PostgreSQL.</summary>
     /// <param name="options">The peer's options, including this process's term.</param>
     /// <param name="log">The logger for write failures.</param>
     public Func<StoreOutboxWriter>? GetWriterFactory(PeerOptions options, ILoggingAdapter log) =>

@@ -6,7 +6,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
-/// <summary>The columns of a SQLite table, with conversions between its rows and the form stored in the peer's database.</summary>
+/// <summary>Describes the columns of a SQLite table, and converts the table's rows to and from the form that is stored in PostgreSQL.</summary>
 /// <param name="Name">The name of the table.</param>
 /// <param name="Key">The primary key columns, or <c>rowid</c> if the table has no primary key.</param>
 /// <param name="Values">The non-key columns.</param>

@@ -15,8 +15,8 @@ internal readonly record struct StorePosition(Guid Writer, long Change);
 internal readonly record struct RowChange(StoredRow Row, bool IsDeleted);
 
 /// <summary>
-/// The local SQLite copy of a <see cref="SharedStore"/>. The copy matches the peer's database as of <see cref="Position"/>, except for rows that were changed
-/// locally since then. Those rows are listed in an outbox table. This type is not thread-safe.
+/// The local SQLite copy of a <see cref="SharedStore"/>. The copy matches the data in PostgreSQL as of <see cref="Position"/>, except for rows that were
+/// changed locally since then. Those rows are listed in an outbox table. This type is not thread-safe.
 /// </summary>
 internal sealed class StoreMirror : IDisposable
 {
@@ -44,8 +44,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// The position in the store's commit history up to which this mirror matches the database. The value is null if the file is not a mirror yet, or if it was
-    /// written by a build whose tables have different columns.
+    /// The last PostgreSQL commit of the store that this local copy includes. The value is null if the file has not been synchronized with PostgreSQL yet. It
+    /// is also null if the file was written by a build of Hyperspace with different table columns.
     /// </summary>
     public StorePosition? Position
     {
@@ -56,7 +56,7 @@ internal sealed class StoreMirror : IDisposable
         }
     }
 
-    /// <summary>The number of the last outbox entry, or 0 if the outbox is empty.</summary>
+    /// <summary>The number of the last entry in the outbox, which is the table that lists local changes. The value is 0 if the outbox is empty.</summary>
     public long LastOutboxEntry => _file.Scalar("SELECT max(number) FROM outbox") as long? ?? 0;
 
     /// <summary>The number of entries in the outbox.</summary>
@@ -65,7 +65,7 @@ internal sealed class StoreMirror : IDisposable
     /// <summary>Reads all pages of the file and returns whether they pass SQLite's integrity check.</summary>
     public bool CheckIntegrity() => _file.Scalar("PRAGMA quick_check(1)") is "ok";
 
-    /// <summary>Opens or creates a store's mirror file in a data directory.</summary>
+    /// <summary>Opens or creates the SQLite file that holds a store's local copy in a data directory.</summary>
     public static StoreMirror Open(SharedStore store, string dataDirectory)
     {
         var file = store.Open(Path.Combine(dataDirectory, store.FileName));
@@ -109,7 +109,9 @@ internal sealed class StoreMirror : IDisposable
     public IEnumerable<RowChange> ReadAllRows() =>
         _tables.Values.SelectMany(table => ReadRows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
 
-    /// <summary>Finds the rows that the outbox lists after the given entry, and reads their current values. Each row is returned once.</summary>
+    /// <summary>
+    /// Returns the current values of the rows that were changed locally after the given outbox entry. A row that changed several times is returned once.
+    /// </summary>
     public IEnumerable<RowChange> ReadChangesAfter(long number) =>
         _tables.Values.SelectMany(table =>
             ReadRows(
@@ -158,8 +160,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// Records the mirror's position and removes the outbox entries that were already sent to the database. Call this method inside a transaction started by
-    /// <see cref="BeginWrite"/>.
+    /// Records up to which commit this local copy matches PostgreSQL, and removes already sent changes from the outbox. Call this method inside a transaction
+    /// started by <see cref="BeginWrite"/>.
     /// </summary>
     /// <param name="position">The new position, or null to mark the file as no longer a mirror.</param>
     /// <param name="sent">The number of the last outbox entry to remove.</param>
@@ -171,7 +173,9 @@ internal sealed class StoreMirror : IDisposable
             : _file.Execute("DELETE FROM replica");
     }
 
-    /// <summary>In a new transaction, records the mirror's position and removes the outbox entries that were already sent to the database.</summary>
+    /// <summary>
+    /// Records up to which commit this local copy matches PostgreSQL, and removes already sent changes from the outbox. Both happen in a new transaction.
+    /// </summary>
     public void CommitPosition(StorePosition? position, long sent = long.MaxValue)
     {
         using var writing = BeginWrite();
@@ -180,8 +184,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// In a new transaction, records the mirror's position and removes the outbox entries that were already sent to the database. Returns false if another
-    /// connection keeps the file locked for more than 20 ms.
+    /// Records up to which commit this local copy matches PostgreSQL, and removes already sent changes from the outbox. Both happen in a new transaction.
+    /// Returns false if another connection keeps the file locked for more than 20 ms.
     /// </summary>
     public bool TryCommitPosition(StorePosition? position, long sent)
     {

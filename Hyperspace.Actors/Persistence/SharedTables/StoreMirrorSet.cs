@@ -21,7 +21,8 @@ public sealed class StoreMirrorSet
         (_stores, _dataDirectory, _log) = (stores, dataDirectory, log);
 
     /// <summary>
-    /// Keeps the local mirrors synchronized with the database. If this process becomes the leader, it then has to read only the last second of changes.
+    /// Keeps the local SQLite copies synchronized with PostgreSQL. If this process later becomes the leader, it only needs to read the changes from the last
+    /// second.
     /// </summary>
     /// <param name="database">The database to follow.</param>
     /// <param name="stoppingToken">Stops following after the current read completes.</param>
@@ -56,8 +57,8 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Applies the database's latest changes to the local mirrors. If a store is not in the database yet, uploads the contents of its local file. This method
-    /// blocks and must be called before the peer starts.
+    /// Applies the latest changes from PostgreSQL to the local SQLite copies. If a store is not in PostgreSQL yet, uploads the contents of the store's local
+    /// file. This method blocks and must be called before the peer starts.
     /// </summary>
     /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
     /// <exception cref="DatabaseException">A file is corrupt and the database has no copy of its rows.</exception>
@@ -68,8 +69,8 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Applies the database's latest changes to the local mirrors, and blocks until done. If a mirror file is corrupt or may contain data that the database
-    /// lacks, the file is renamed and a new mirror is built.
+    /// Applies the latest changes from PostgreSQL to the local SQLite copies, and blocks until done. If a local file is corrupt or may contain data that
+    /// PostgreSQL lacks, the file is renamed and a new copy is built.
     /// </summary>
     /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
     internal void CatchUp(DatabaseOptions database, CancellationToken cancellationToken)
@@ -97,12 +98,13 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Marks the local files as no longer being mirrors of the database. This is needed when the files were written while the peer had no database.
+    /// Records that the local files are no longer copies of the data in PostgreSQL. This is needed if the peer changed the files while running without
+    /// PostgreSQL.
     /// </summary>
     /// <exception cref="DatabaseException">A file is corrupt.</exception>
     public void Detach() => ForEachFile(_stores, (_, mirror) => mirror.CommitPosition(null));
 
-    /// <summary>Replaces the contents of the stores in the database with the contents of the local files.</summary>
+    /// <summary>Uploads each store's local file to PostgreSQL, replacing the rows that are stored there.</summary>
     /// <exception cref="DbException">The database is unavailable, or this process is no longer the leader.</exception>
     /// <exception cref="DatabaseException">A file is corrupt.</exception>
     public void MigrateToDatabase(DatabaseOptions database, CancellationToken cancellationToken) => Write(_stores, database, cancellationToken);
@@ -137,8 +139,8 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Updates a store's local mirror from the database and returns null. If the mirror file cannot be used, leaves it unchanged and returns a phrase that
-    /// describes the problem.
+    /// Updates a store's local copy from PostgreSQL. Returns null on success. If the local file cannot be used, leaves the file unchanged and returns a phrase
+    /// that describes the problem.
     /// </summary>
     private string? Synchronize(SharedStore store, StoreRowTable table, CancellationToken cancellationToken)
     {

@@ -7,9 +7,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
-/// Copies changes from the local SQLite file of a <see cref="SharedStore"/> to the peer's database. Changes are written immediately if a caller is waiting, and
-/// otherwise five times a second. Each write is taken from a consistent snapshot of the file, so the database never contains a partial transaction. This type
-/// is thread-safe.
+/// Copies changes from the local SQLite file of a <see cref="SharedStore"/> to PostgreSQL. Changes are written immediately if a caller is waiting, and
+/// otherwise five times a second. Each batch is read from a consistent snapshot of the file, so PostgreSQL never receives only part of a local transaction.
+/// This type is thread-safe.
 /// </summary>
 internal sealed class StoreOutboxWriter : IDisposable
 {
@@ -62,8 +62,8 @@ internal sealed class StoreOutboxWriter : IDisposable
         );
 
     /// <summary>
-    /// Updates the local mirror from the database and starts the writer. If the store is not in the database yet, it is created there from the mirror. This
-    /// method blocks while it accesses the database.
+    /// Updates the store's local copy from PostgreSQL and starts the writer. If the store is not in PostgreSQL yet, the local copy is uploaded instead. This
+    /// method blocks while it accesses PostgreSQL.
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable, or another process is the leader.</exception>
     /// <exception cref="SqliteException">The mirror file cannot be used.</exception>
@@ -97,14 +97,14 @@ internal sealed class StoreOutboxWriter : IDisposable
     }
 
     /// <summary>
-    /// Starts tracking the changes that a connection commits to the local mirror, so that they are copied to the database. Call this method on every connection
-    /// before it writes.
+    /// Starts tracking the changes that a connection commits to the local SQLite file, so that they are copied to PostgreSQL. Call this method on every
+    /// connection before the connection writes.
     /// </summary>
     public void CaptureChanges(SqliteConnection connection) => connection.Execute(_captureSql);
 
     /// <summary>
-    /// Recovers records left by an older version of Hyperspace, which saved a copy of the store's whole file in the database. Records that it acknowledged
-    /// after its last copy are missing from that file. This method passes them to the store, which commits them.
+    /// Recovers records left by an older version of Hyperspace. That version saved copies of the store's whole file in PostgreSQL. Records that were
+    /// acknowledged after the last copy are missing from the file. This method passes those records to the store, which commits them.
     /// </summary>
     /// <exception cref="DbException">The database is unavailable.</exception>
     public void ReplayLateRecords(Action<IReadOnlyList<byte[]>> commit)
@@ -116,7 +116,7 @@ internal sealed class StoreOutboxWriter : IDisposable
         }
     }
 
-    /// <summary>Returns a task that completes when everything committed to the mirror before this call is in the database.</summary>
+    /// <summary>Returns a task that completes when all local changes committed before this call have been written to PostgreSQL.</summary>
     /// <exception cref="DatabaseException">
     /// The write failed or its outcome is unknown. The changes are written again when the database is available, unless this process stops first.
     /// </exception>
@@ -221,8 +221,8 @@ internal sealed class StoreOutboxWriter : IDisposable
     }
 
     /// <summary>
-    /// Checks that the database still contains the last write, removes sent entries from the outbox, and purges tombstones. The work is done in small steps,
-    /// because it delays callers that are waiting for their changes to be written.
+    /// Checks that PostgreSQL still contains the last write, removes sent changes from the outbox, and purges old markers of deleted rows. The work is split
+    /// into small steps, because callers that are waiting for a write are delayed while it runs.
     /// </summary>
     private void RunMaintenance(bool isLast)
     {

@@ -8,8 +8,8 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
-/// The rows of one store in the peer's database. Each commit takes its number from the writer's row in <c>store_writers</c> while holding a lock on that row.
-/// Numbers therefore follow commit order, so a reader that sees a commit also sees all earlier ones. All methods block while they access the database, and they
+/// The rows of one store in PostgreSQL. Commits are numbered by a counter in the <c>store_writers</c> table, and each commit locks the counter's row. The
+/// numbers therefore follow commit order, so a reader that sees a commit also sees all earlier ones. All methods block while they access the database, and they
 /// propagate Npgsql exceptions.
 /// </summary>
 /// <param name="database">The database options, including this process's term.</param>
@@ -18,7 +18,7 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
 {
     private const int LongCommandTimeoutSeconds = 600;
 
-    /// <summary>Returns the latest position of each store in the database.</summary>
+    /// <summary>Returns the position of each store's latest commit in PostgreSQL.</summary>
     public static IReadOnlyDictionary<string, StorePosition> GetLatestPositions(DatabaseUrl url)
     {
         using var connection = PostgresConnection.Open(url);
@@ -81,8 +81,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         });
 
     /// <summary>
-    /// Replaces the store's contents with the given rows. The rows are written under a new writer id, which forces every process to rebuild its local mirror.
-    /// Also deletes any copy of the store's file that an older version of Hyperspace saved in the database.
+    /// Replaces the store's contents with the given rows. The rows are written under a new writer id, which forces every process to rebuild its local copy.
+    /// Also deletes any copy of the store's whole file that an older version of Hyperspace saved in PostgreSQL.
     /// </summary>
     public StorePosition Replace(IEnumerable<RowChange> rows) =>
         Commit(connection =>
@@ -97,8 +97,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         });
 
     /// <summary>
-    /// Removes a batch of tombstones older than the given age. Returns false if there were none. If a tombstone is removed before a local mirror has applied
-    /// the deletion, that mirror is rebuilt.
+    /// Removes a batch of tombstones (markers of deleted rows) that are older than the given age. Returns false if there were none. A process that has not yet
+    /// applied a removed tombstone must rebuild its local copy of the store.
     /// </summary>
     public bool Purge(Guid writer, TimeSpan age) =>
         Commit(connection =>
@@ -120,7 +120,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
             is not null;
 
     /// <summary>
-    /// Returns whether a position is part of the store's history. If it is not, a mirror at that position may contain data that is missing from the database.
+    /// Returns whether a position refers to a commit that PostgreSQL has for this store. If not, a local copy at that position may contain data that PostgreSQL
+    /// lacks.
     /// </summary>
     public bool IsInHistory(StorePosition position)
     {
@@ -129,7 +130,7 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Updates a local mirror from the database in one SQLite transaction. Local changes that never reached the database are reverted. This is safe because
+    /// Updates a store's local copy from PostgreSQL in one SQLite transaction. Local changes that never reached PostgreSQL are reverted. This is safe because
     /// those changes were never acknowledged to a caller.
     /// </summary>
     /// <param name="mirror">The mirror to update.</param>
@@ -179,8 +180,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Returns the records that an older version of Hyperspace acknowledged after it last copied the store's file to the database. The oldest record comes
-    /// first.
+    /// Returns records left by an older version of Hyperspace, oldest first. That version saved copies of the store's whole file in PostgreSQL, and
+    /// acknowledged these records after saving the last copy.
     /// </summary>
     public IReadOnlyList<byte[]> ReadLateRecords()
     {
@@ -189,8 +190,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Compares the position <paramref name="from"/> with the store's commit history. Returns the latest position, whether the history includes
-    /// <paramref name="from"/>, and the number of the last commit whose tombstones were purged. Returns null if the store is not in the database.
+    /// Looks up the position <paramref name="from"/> in the store's commit history. The result has three parts: the latest position, whether the history
+    /// includes <paramref name="from"/>, and the commit number up to which tombstones were purged. Returns null if the store is not in the database.
     /// </summary>
     private (StorePosition Latest, bool HasPassed, long Purged)? Compare(NpgsqlConnection connection, StorePosition from)
     {
@@ -258,14 +259,14 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         return result;
     }
 
-    /// <summary>Executes a statement with the store's name as $1 and returns the first value.</summary>
+    /// <summary>Executes a statement and returns the first value of its result. The store's name is passed as parameter $1.</summary>
     private object? Run(NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
     {
         using var command = Command(connection, sql, parameters);
         return command.ExecuteScalar();
     }
 
-    /// <summary>Executes a statement with the store's name as $1 and a long timeout, for statements that may scan the whole store.</summary>
+    /// <summary>Executes a statement that may scan the whole store, using a long timeout. The store's name is passed as parameter $1.</summary>
     private object? RunLong(NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
     {
         using var command = Command(connection, sql, parameters);

@@ -5,9 +5,9 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
 /// Reads all events of a SQLite journal in the order they were written, one page at a time. SQLite allows only one write transaction at a time, so a new event
-/// never appears before a position that was already read. The persistence plugin's own query API is not used, for three reasons. It polls the file every second
-/// even when idle, and it serves only one journal per configuration. It also fails at the first event that a later version of Hyperspace wrote. This type is
-/// not thread-safe.
+/// always has a higher position than those already read. The persistence plugin's own query API is not used, for three reasons. First, it polls the file every
+/// second even when idle. Second, it serves only one journal per configuration. Third, it fails on events written by a later version of Hyperspace. This type
+/// is not thread-safe.
 /// </summary>
 internal sealed class JournalReader : IJournalReader
 {

@@ -3,8 +3,8 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Checkpoints a SQLite file's write-ahead log in the background. By default, the commit that fills the log also runs the checkpoint, which syncs to disk
-/// twice. Those commits caused the slowest 1% of all calls. This type is not thread-safe.
+/// Checkpoints a SQLite file's write-ahead log in the background. By default, SQLite runs a checkpoint as part of the commit that fills the log, and a
+/// checkpoint syncs to disk twice. Such commits accounted for the slowest 1% of all calls. This type is not thread-safe.
 /// </summary>
 /// <param name="open">Opens a connection to the file.</param>
 internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposable
@@ -15,8 +15,9 @@ internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposab
     public const int CommitsPerCheckpoint = 512;
 
     /// <summary>
-    /// The pragma that makes the writer run a checkpoint itself when the write-ahead log reaches 16 MiB. SQLite resets the log only after all of it has been
-    /// checkpointed. Background checkpoints never get that far while writes keep arriving, so the writer must checkpoint the rest.
+    /// The pragma that makes the writing connection run a checkpoint itself when the write-ahead log reaches 16 MiB. SQLite resets the log only after the whole
+    /// log has been checkpointed. Under continuous writes, background checkpoints never reach the end of the log, so the writing connection must finish the
+    /// job.
     /// </summary>
     public const string WriterPragma = "PRAGMA wal_autocheckpoint=4096";
 

@@ -15,18 +15,21 @@ internal static class SqliteJournals
     public const string PaymentsFile = "payments.db";
 
     /// <summary>
-    /// The number of seconds that a statement waits for another program to unlock the file. After that, the statement fails. The wait is short so that the
-    /// caller sees this failure before its own timeout, even if its write was queued behind another one.
+    /// The number of seconds that a statement waits for another program to unlock the file. After that, the statement fails. The wait is short so that a caller
+    /// receives the error before timing out, even if another write was queued ahead of the caller's.
     /// </summary>
     public const int LockTimeoutSeconds = 4;
 
     /// <summary>
-    /// The pragma that sets SQLite's busy timeout. Use it on a connection whose <c>Default Timeout</c> has the same value. With the pragma, SQLite itself
-    /// retries a locked file, starting after 1 ms. Without it, the client library would sleep 150 ms between retries.
+    /// The pragma that sets SQLite's busy timeout. Set the connection's <c>Default Timeout</c> to the same duration. With the pragma, SQLite itself retries
+    /// when the file is locked, with an initial delay of 1 ms. Without the pragma, the client library would sleep 150 ms between retries.
     /// </summary>
     public static string BusyTimeoutPragma { get; } = $"PRAGMA busy_timeout={LockTimeoutSeconds * 1000}";
 
-    /// <summary>The journals and their files. Payments come last, so that a backup contains every payment that the other files refer to.</summary>
+    /// <summary>
+    /// The journals and their files, in the order in which they are backed up. The payments journal comes last, so that a backup contains every payment that
+    /// the other files refer to.
+    /// </summary>
     public static IReadOnlyList<(string Journal, string File)> Files => [(Journals.Default, DefaultFile), (Journals.Payments, PaymentsFile)];
 
     public static AkkaConfigurationBuilder WithSqliteJournals(this AkkaConfigurationBuilder builder, string dataDirectory)
@@ -41,7 +44,9 @@ internal static class SqliteJournals
         return stores.AddTo<SqliteJournal, SqliteSnapshots>(builder).AddSetup(SqliteOutcomes.CreateReader(payments));
     }
 
-    /// <summary>Opens a journal file with the writer's settings. Commits to the payments journal are flushed to disk before they return.</summary>
+    /// <summary>
+    /// Opens a journal file with the settings used for writing. For the payments journal, a commit returns only after it has been flushed to disk.
+    /// </summary>
     internal static SqliteConnection Open(string dataDirectory, string journal)
     {
         var (file, synchronous) = journal == Journals.Payments ? (PaymentsFile, "FULL") : (DefaultFile, "NORMAL");

@@ -6,7 +6,9 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>The Akka.Persistence snapshot store for SQLite. It shares its journal's file and uses the table of Akka.Persistence.Sql.</summary>
+/// <summary>
+/// The Akka.Persistence snapshot store for SQLite. Snapshots are stored in the same file as the journal, in the same table that Akka.Persistence.Sql uses.
+/// </summary>
 internal sealed class SqliteSnapshots(Config config) : SnapshotStore
 {
     /// <summary>The SQL that creates the snapshot table and drops unused indexes created by earlier versions.</summary>

@@ -12,7 +12,7 @@ internal static class TaskLimits
     /// <summary>The maximum number of steps of one task that run concurrently.</summary>
     public const int MaxConcurrentSteps = 8;
 
-    /// <summary>The maximum number of failed attempts before a step fails.</summary>
+    /// <summary>The number of failed attempts after which a step is no longer retried.</summary>
     public const int MaxTries = 3;
 
     /// <summary>The maximum size of a task's plan or input, in UTF-8 bytes. The limit applies to each separately.</summary>
@@ -21,7 +21,7 @@ internal static class TaskLimits
     /// <summary>The maximum size of a step's output, in UTF-8 bytes.</summary>
     public const int MaxOutputBytes = 512 * 1024;
 
-    /// <summary>The maximum number of tasks in this peer's task list. The oldest ended tasks are evicted first.</summary>
+    /// <summary>The maximum number of tasks in this peer's task list. Tasks that have ended are evicted first, starting with the oldest.</summary>
     public const int MaxListedTasks = 10_000;
 
     /// <summary>The maximum number of tasks that local agents handle concurrently, across all task types.</summary>

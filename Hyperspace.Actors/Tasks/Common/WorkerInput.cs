@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>
-/// Identifies the caller and the task that a piece of work comes from. The value of <paramref name="Peer"/> can be trusted, because the receiving peer sets it.
+/// Identifies the caller and the task that a worker's assignment comes from. <paramref name="Peer"/> can be trusted, because the worker's own peer fills it in.
 /// All other values come from the caller and are untrusted.
 /// </summary>
 /// <param name="Peer">The caller's peer id.</param>
@@ -18,8 +18,8 @@ internal sealed record WorkOrigin(string Peer, string? Id = null, string? Task =
 
 /// <summary>
 /// Builds the parameters for calling a tool that performs a step of a task. The <c>message</c> parameter holds text, <c>data</c> holds structured input, and
-/// <c>task</c> identifies the caller and its task. Each parameter is sent only if the tool accepts it. Agents that run on this peer and A2A agents both follow
-/// this convention.
+/// <c>task</c> identifies the caller and the caller's task. A parameter is sent only if the tool declares it. Both local agents and A2A agents use these
+/// parameters.
 /// </summary>
 internal static class WorkerInput
 {
@@ -29,7 +29,7 @@ internal static class WorkerInput
     /// <summary>The name of the parameter that holds structured input.</summary>
     public const string Data = "data";
 
-    /// <summary>The name of the parameter that identifies the caller, its task, and that task's ancestors.</summary>
+    /// <summary>The name of the parameter that identifies the caller, the caller's task, and the ancestors of that task.</summary>
     public const string Task = "task";
 
     private const string Lineage = "lineage";
@@ -75,8 +75,8 @@ internal static class WorkerInput
     }
 
     /// <summary>
-    /// Serializes a task's ancestors and inherited limits (its lineage) for use as the context of a worker's session. Tasks that are started in that session
-    /// then belong to the same task tree.
+    /// Serializes a task's ancestors and inherited limits, so that they can be stored as the context of a worker's session. Any task that the worker starts in
+    /// that session then belongs to the same task tree.
     /// </summary>
     public static string ToSessionContext(TaskLineage lineage) =>
         new JsonObject { [Lineage] = JsonSerializer.SerializeToNode(lineage, JsonOptions) }.ToJsonString();
@@ -90,7 +90,9 @@ internal static class WorkerInput
             ? Read<TaskLineage>(lineage.ToJsonString()) ?? TaskLineage.None
             : TaskLineage.None;
 
-    /// <summary>Parses the caller's description of the task that the work belongs to. Returns null if the description is missing or malformed.</summary>
+    /// <summary>
+    /// Parses the caller's description of the task on whose behalf a worker is called. Returns null if the description is missing or malformed.
+    /// </summary>
     public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
 
     private static T? Read<T>(string json)

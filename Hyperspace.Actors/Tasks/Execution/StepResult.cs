@@ -17,7 +17,9 @@ namespace Hyperspace.Actors.Tasks.Execution;
 /// <param name="Cost">The amount paid for the attempt.</param>
 internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Error, Amount Cost)
 {
-    /// <summary>Whether the worker cannot be reached, or cannot be queried for the status of the payment.</summary>
+    /// <summary>
+    /// Whether the attempt's outcome is unknown because the worker could not be reached, either for the call or for a query about the payment.
+    /// </summary>
     public bool IsWorkerUnreachable => End is null && Error?.Code != ErrorCodes.Timeout;
 
     /// <summary>Converts the reply to a tool call into a step result.</summary>

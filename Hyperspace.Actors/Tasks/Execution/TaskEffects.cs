@@ -19,15 +19,16 @@ internal static class TaskEffects
     /// <summary>Persists events atomically, applies them, and then calls <see cref="TaskExecution.OnPersisted"/>.</summary>
     public sealed record Persist(ImmutableArray<ITaskEvent> Events) : ITaskEffect
     {
-        /// <summary>The steps to cancel once the end of the task is persisted.</summary>
+        /// <summary>The steps to cancel after the event that ends the task has been persisted.</summary>
         public ImmutableArray<StepState> StepsToCancel { get; init; } = [];
     }
 
-    /// <summary>Determines a request's budget and passes the result to <see cref="TaskExecution.OnBudgetResolved"/>.</summary>
+    /// <summary>An action that determines the budget for a task request and passes the result to <see cref="TaskExecution.OnBudgetResolved"/>.</summary>
     public sealed record ResolveBudget(TaskRequest Request) : ITaskEffect;
 
     /// <summary>
-    /// Starts a telemetry trace for a valid request. Then passes the request, with its W3C <c>traceparent</c> set, to <see cref="TaskExecution.Begin"/>.
+    /// An action that starts a telemetry trace for a validated task request. It sets the request's W3C <c>traceparent</c> and passes the request to
+    /// <see cref="TaskExecution.Begin"/>.
     /// </summary>
     public sealed record StartTrace(TaskRequest Request) : ITaskEffect;
 
@@ -46,16 +47,20 @@ internal static class TaskEffects
     /// <summary>Runs a step's nested plan and passes the reply to <see cref="TaskExecution.OnSubtaskReplied"/>.</summary>
     public sealed record RunSubtask(StepState Step) : ITaskEffect;
 
-    /// <summary>Cancels steps and any subtasks that local agents started for the task.</summary>
+    /// <summary>An action that cancels steps. It also cancels any subtasks that agents on this peer started while working on the task.</summary>
     public sealed record CancelSteps(ImmutableArray<StepState> Steps) : ITaskEffect;
 
-    /// <summary>Charges the task's final cost to the paying session and passes the result to <see cref="TaskExecution.OnSettled"/>.</summary>
+    /// <summary>
+    /// An action that charges the task's final cost to the session that requested the task. The result is passed to <see cref="TaskExecution.OnSettled"/>.
+    /// </summary>
     public sealed record Settle : ITaskEffect;
 
     /// <summary>Calls <see cref="TaskExecution.OnRetryDue"/> after a delay.</summary>
     public sealed record ScheduleRetry(string StepId, TimeSpan Delay) : ITaskEffect;
 
-    /// <summary>Calls <see cref="TaskExecution.Continue"/> after a delay, in order to retry reserving or settling the task's budget.</summary>
+    /// <summary>
+    /// An action that calls <see cref="TaskExecution.Continue"/> after a delay. It is used to retry reserving the task's budget or charging its final cost.
+    /// </summary>
     public sealed record ScheduleContinue(TimeSpan Delay) : ITaskEffect;
 
     /// <summary>Calls <see cref="TaskExecution.OnDeadlinePassed"/> after a delay.</summary>
@@ -73,7 +78,7 @@ internal static class TaskEffects
     /// <summary>Replies to the current sender. The reply is the refusal if there is one, and otherwise a view of the task's current state.</summary>
     public sealed record ReplyToSender(Refusal? Refusal) : ITaskEffect;
 
-    /// <summary>Adds the current sender to the callers that get a reply once the task's budget has been reserved.</summary>
+    /// <summary>An action that adds the current sender to a list of waiting callers. They get a reply once the task's budget has been reserved.</summary>
     public sealed record AddRunCaller : ITaskEffect;
 
     /// <summary>

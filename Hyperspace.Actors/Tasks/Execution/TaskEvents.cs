@@ -24,7 +24,7 @@ internal static class TaskEvents
     /// <summary>An attempt at a step ended.</summary>
     public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, Refusal? Error, Amount Cost, DateTimeOffset At) : ITaskEvent;
 
-    /// <summary>The task ended. Steps that are still running may continue, and their cost is determined later.</summary>
+    /// <summary>The task ended. Some steps may still be running, so the final cost is determined later.</summary>
     public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : ITaskEvent;
 
     /// <summary>The task's final cost was determined.</summary>
@@ -43,6 +43,6 @@ internal enum StepOutcome
     /// <summary>The worker declined the step. The attempt does not count as a failure.</summary>
     Declined = 2,
 
-    /// <summary>The step failed and is not retried, because no worker could complete it.</summary>
+    /// <summary>The step failed and is not retried, because any other worker would fail with the same error.</summary>
     Fatal = 3,
 }

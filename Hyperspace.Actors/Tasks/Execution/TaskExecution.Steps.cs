@@ -17,8 +17,8 @@ internal sealed record StepRouted(ToolId? Worker, string Input, Amount? Price = 
 internal sealed partial record TaskExecution
 {
     /// <summary>
-    /// How long a worker can be unreachable before its step may be given to another worker. This is also how long a retried step searches for a worker before
-    /// failing.
+    /// How long a worker can be unreachable before its step may be reassigned to another worker. The same limit applies to the search for a worker when a step
+    /// is retried. If none is found in time, the step fails.
     /// </summary>
     private static readonly TimeSpan WorkerLease = TimeSpan.FromSeconds(60);
 
@@ -81,15 +81,15 @@ internal sealed partial record TaskExecution
         FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
 
     /// <summary>
-    /// Handles the result of searching for a replacement for an unreachable worker. If another worker is available, the current attempt fails. Otherwise the
-    /// unreachable worker keeps the step, and its timeout starts again.
+    /// Handles the result of a search for a worker to replace an unreachable one. If a replacement is available, the current attempt is ended as failed, so
+    /// that the step can be reassigned. Otherwise the step stays with the unreachable worker, and the wait for that worker starts again.
     /// </summary>
     public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now) =>
         FindActiveAttempt(search.Step.Step.Id, search.Step.Attempt) is not { } step ? this
         : route.Value?.Worker is { } other && other != step.Worker ? EndStep(step, search.LastResult with { End = StepOutcome.Failed }, now)
         : ScheduleRetry(step.Step.Id, ActiveSteps[step.Step.Id] with { UnreachableSince = now });
 
-    /// <summary>Repeats a step's call, or its search for a worker, after the retry delay has passed.</summary>
+    /// <summary>Retries a step after the retry delay has passed, either by calling the worker again or by searching for a worker again.</summary>
     public TaskExecution OnRetryDue(string stepId) =>
         !ActiveSteps.TryGetValue(stepId, out var active) ? this
         : State!.GetStep(stepId) is { Status: WorkStatus.Working } running ? Call(running, active)

@@ -7,13 +7,13 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>The final cost of a task, and whether the task read private files.</summary>
+/// <summary>The result of settling a task: its final cost, and whether it read private files.</summary>
 internal sealed record TaskSettlement(Amount Spent, bool IsPrivate);
 
 /// <summary>
-/// The state machine that decides when to start, retry and end the steps of a task. It does no I/O. It combines the persisted <see cref="TaskState"/> with
-/// in-memory state about retries and about reserving and settling the budget. The in-memory state is lost on a restart. Each method returns the next state and
-/// queues the actions to perform, which the caller collects with <see cref="TakeEffects"/>.
+/// The state machine that decides when to start, retry and end the steps of a task. It does no I/O. Besides the persisted <see cref="TaskState"/>, it holds
+/// in-memory state that is lost on a restart. That state tracks retries and the progress of reserving and charging the budget. Each method returns the next
+/// state and queues the actions to perform. The caller collects these actions with <see cref="TakeEffects"/>.
 /// </summary>
 /// <param name="Id">The id of the task.</param>
 internal sealed partial record TaskExecution(TaskId Id)
@@ -28,7 +28,9 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// <summary>The persisted state, or null if the task has not begun.</summary>
     public TaskState? State { get; private init; }
 
-    /// <summary>Whether the task has no work left, either because its final cost has been settled or because it was never requested.</summary>
+    /// <summary>
+    /// Whether the task has no work left. This is true once the task's final cost has been charged, and also if no task with this id was ever requested.
+    /// </summary>
     public bool IsIdle => State is null ? Funding != FundingPhase.Pending : State.Spent is not null;
 
     private FundingPhase Funding { get; init; }
@@ -39,17 +41,20 @@ internal sealed partial record TaskExecution(TaskId Id)
 
     private ImmutableList<ITaskEffect> Effects { get; init; } = [];
 
-    /// <summary>Returns the queued actions in the order in which they must be performed, and a copy of the state with an empty queue.</summary>
+    /// <summary>
+    /// Returns the queued actions, in the order in which they must be performed. Also returns a copy of the state in which the queue is empty.
+    /// </summary>
     public (TaskExecution Next, ImmutableList<ITaskEffect> Effects) TakeEffects() => (this with { Effects = [] }, Effects);
 
     /// <summary>Applies a persisted or recovered event.</summary>
     public TaskExecution Apply(ITaskEvent evt) => this with { State = TaskState.Apply(State, evt) };
 
-    /// <summary>Returns the view for callers, or null if the task has not begun.</summary>
+    /// <summary>Returns the view of the task that is sent to callers, or null if the task has not begun.</summary>
     public TaskView? GetView() => State is null ? null : TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
 
     /// <summary>
-    /// Returns the task's payment status, which tells the paying session how much of the reserved budget the task spent, if that is known yet.
+    /// Returns how much of the reserved budget the task spent, as a payment status for the session that pays for the task. The status is unknown until the
+    /// task's final cost is determined.
     /// </summary>
     public PaymentStatus GetPaymentStatus(string reservationId) =>
         State?.Spent is { } spent
@@ -71,7 +76,8 @@ internal sealed partial record TaskExecution(TaskId Id)
         };
 
     /// <summary>
-    /// Handles a request to run the task. If the task already exists, an identical request gets the existing task, and a different request is refused.
+    /// Handles a request to run the task. If a task with this id already exists, the reply depends on the request. A repeat of the original request returns the
+    /// existing task, and any other request is refused.
     /// </summary>
     public TaskExecution Run(TaskRequest request)
     {
@@ -142,7 +148,8 @@ internal sealed partial record TaskExecution(TaskId Id)
         ).Continue(now);
 
     /// <summary>
-    /// Advances the task. If the task has ended, settles its cost. Otherwise reserves its budget if necessary and starts the steps that are ready.
+    /// Advances the task. If the task has ended, charges its final cost. Otherwise reserves the task's budget if necessary, and starts the steps that are
+    /// ready.
     /// </summary>
     public TaskExecution Continue(DateTimeOffset now)
     {
@@ -170,14 +177,16 @@ internal sealed partial record TaskExecution(TaskId Id)
         return End(new TaskEvents.Ended(WorkStatus.Failed, error, now));
     }
 
-    /// <summary>Handles the result of settlement. A null result means that settlement failed and must be retried.</summary>
+    /// <summary>Handles the result of charging the task's final cost. A null result means that charging failed and must be retried.</summary>
     public TaskExecution OnSettled(TaskSettlement? settlement)
     {
         var next = Emit(new TaskEffects.NotifyWaiters()) with { IsSettling = false, HasReadPrivateFiles = settlement is { IsPrivate: true } };
         return settlement is null ? next.Emit(new TaskEffects.ScheduleContinue(MaxBackoff)) : next.Persist(new TaskEvents.Settled(settlement.Spent));
     }
 
-    /// <summary>Corrects the task list if it still shows this task as open, even though the task is already settled or never began.</summary>
+    /// <summary>
+    /// Corrects an outdated entry in the task list. The list may still show this task as open, although the task has already been settled or never began.
+    /// </summary>
     public TaskExecution CloseStaleListEntry(DateTimeOffset now) =>
         !IsIdle ? this
         : State is null ? Emit(new TaskEffects.CloseListEntry(new(Id, WorkStatus.Failed, now, [])))

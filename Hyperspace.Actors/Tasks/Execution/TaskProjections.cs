@@ -8,7 +8,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>
-/// Derives three things from a task's state: the view for callers, the recorded run that peers learn from, and the success counts of the task's workers.
+/// Converts a task's state to three other forms. These are the view that is sent to callers, the recorded run that peers learn from, and the success counts of
+/// the task's workers.
 /// </summary>
 internal static class TaskProjections
 {
@@ -46,8 +47,8 @@ internal static class TaskProjections
         );
 
     /// <summary>
-    /// Returns the command that records a settled task as a run to learn from. Returns null if the task has no type, is private or was canceled, or if no
-    /// worker ran any of its steps.
+    /// Returns the command that records a finished task as a run that peers can learn from. Returns null if the task has no type, is private or was canceled.
+    /// Also returns null if no worker ran any of the task's steps.
     /// </summary>
     public static TrajectoryCommands.Record? ToTrajectory(TaskState state) =>
         state is { Begun.Request: { TaskType: { } taskType, IsShared: true } request, Ended: { Status: not WorkStatus.Canceled } ended }

@@ -42,8 +42,9 @@ internal sealed record StepState(
 }
 
 /// <summary>
-/// The immutable state of a task: its steps, their dependencies and its outcome. Each task spends money only in a session of its own. That session's budget is
-/// reserved in the session that requested the task. A task and all its subtasks together can therefore never spend or reserve more than the root task's budget.
+/// The immutable state of a task: its steps, their dependencies and the task's outcome. Each task spends money only in a session of its own. The budget of that
+/// session is reserved from the budget of the requesting session. A task and all its subtasks together can therefore never spend or reserve more than the root
+/// task's budget.
 /// </summary>
 internal sealed record TaskState
 {
@@ -124,13 +125,13 @@ internal sealed record TaskState
     /// <summary>Returns the step with the given id.</summary>
     public StepState GetStep(string id) => Steps.Find(step => step.Step.Id == id) ?? throw new InvalidOperationException($"The plan has no step '{id}'.");
 
-    /// <summary>Returns the JSON text for a <c>$from</c> reference in a plan. The text is either a step's output or the task's input.</summary>
+    /// <summary>Returns the JSON text that a <c>$from</c> reference in a plan points to. The text is either a step's output or the task's input.</summary>
     public string GetStepOutput(string id) => id == StepInput.TaskInputId ? Begun.Request.Input : GetStep(id).Output ?? "null";
 
     /// <summary>
-    /// Returns the task's output as JSON text, or null if no step completed. If the task completed and has one final step, the result is that step's output. If
-    /// it has several final steps, the result is an object with their outputs, keyed by step id. If the task did not complete, the result is an object with the
-    /// output of every completed step.
+    /// Returns the task's output as JSON text, or null if no step completed. The output of a completed task comes from its final steps, which are those that no
+    /// other step depends on. With one final step, the result is that step's output. With several, the result is an object that maps each step id to its
+    /// output. If the task did not complete, the result is an object with the output of every completed step.
     /// </summary>
     public string? GetOutput()
     {

@@ -24,11 +24,13 @@ internal static class TaskValidation
         );
     }
 
-    /// <summary>Returns the id of the subtask for one attempt at a step.</summary>
+    /// <summary>Returns the id of the subtask that runs a step's nested plan. Each attempt at the step has its own subtask.</summary>
     public static TaskId GetSubtaskId(TaskId task, string stepId, int attempt) =>
         new("task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{task}/{stepId}/{attempt}")).AsSpan(0, 16)));
 
-    /// <summary>Hashes a task's type, plan and input. The hash is used to detect a task that repeats one of its ancestors.</summary>
+    /// <summary>
+    /// Hashes a task's type, plan and input. The hash is used to detect cycles, in which a subtask is identical to one of its ancestor tasks.
+    /// </summary>
     public static string ComputeFingerprint(TaskRequest request) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{request.TaskType}\n{request.Plan}\n{request.Input}")).AsSpan(0, 8));
 

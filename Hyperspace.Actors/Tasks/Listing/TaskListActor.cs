@@ -17,7 +17,10 @@ internal static class TaskListMessages
     /// <summary>A message that adds a task to the list before the task begins. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Add(TaskListEvents.Listed Task);
 
-    /// <summary>Marks a task as settled. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// A message that marks a task in the list as finished, after its final cost has been charged. The reply is <see cref="Acknowledged"/> or a
+    /// <see cref="Refusal"/>.
+    /// </summary>
     public sealed record Close(TaskListEvents.Closed Task);
 
     /// <summary>Requests the worker statistics for a task type. The reply is <see cref="Workers"/>.</summary>

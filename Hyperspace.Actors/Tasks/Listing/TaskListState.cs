@@ -29,7 +29,7 @@ internal static class TaskListEvents
     public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At, IReadOnlyList<WorkerOutcome> Outcomes) : ITaskListEvent;
 }
 
-/// <summary>The immutable, bounded list of this peer's tasks and the worker statistics derived from them.</summary>
+/// <summary>The immutable, size-limited list of this peer's tasks, together with the worker statistics that are derived from those tasks.</summary>
 internal sealed record TaskListState
 {
     // Beyond this limit the workers with the fewest runs are evicted, and are then ranked by reputation alone.

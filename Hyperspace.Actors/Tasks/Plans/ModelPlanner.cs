@@ -86,7 +86,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
 
     public void Dispose() => model.Dispose();
 
-    /// <summary>Formats the workers for the prompt, with one line per task type.</summary>
+    /// <summary>Formats the list of available workers for the language model's prompt, with one line per task type.</summary>
     private static string FormatWorkers(IReadOnlyList<DiscoveredTool> workers)
     {
         var text = new StringBuilder();

@@ -115,7 +115,7 @@ internal static class PlanReader
     // References inside a nested plan point to that plan's own steps. Only a plan that is itself a reference depends on a step of the outer plan.
     private static IEnumerable<string> GetPlanReferences(JsonNode? plan) => IsReference(plan) ? StepInput.GetReferencedSteps(plan) : [];
 
-    /// <summary>Returns whether a step's nested plan is given as a <c>$from</c> reference to another step's output.</summary>
+    /// <summary>Returns whether a step takes its nested plan from another step's output, through a <c>$from</c> reference.</summary>
     public static bool IsReference(JsonNode? node) => node is JsonObject { Count: 1 } reference && reference.ContainsKey("$from");
 
     private static void ValidateDependencies(ImmutableArray<PlanStep> steps, string path)

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Tasks.Plans;
 /// <summary>Specifies how a step is executed.</summary>
 internal enum StepKind
 {
-    /// <summary>The step is executed by a worker of the given task type, or by any suitable agent if no type is given.</summary>
+    /// <summary>The step is executed by a worker that handles the given task type. If no type is given, any suitable agent can execute the step.</summary>
     TaskType,
 
     /// <summary>The step calls a named tool.</summary>

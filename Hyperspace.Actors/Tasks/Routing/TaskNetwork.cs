@@ -43,9 +43,9 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     }
 
     /// <summary>
-    /// Offers a task to all workers of its task type, and returns the available workers that reply with a bid in time. Each worker bids only with a certain
-    /// probability, which limits the number of bids. If the number of workers is unknown, the probability starts low, and the offer is repeated with a higher
-    /// probability until bids arrive.
+    /// Offers a task to all workers that handle its task type, and returns the workers that reply with a bid in time. To limit the number of bids, each
+    /// available worker replies only with a certain probability. If the number of workers is unknown, the probability starts low. The offer is then repeated
+    /// with a higher probability until bids arrive.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="budget">The maximum price to pay.</param>
@@ -80,7 +80,8 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     }
 
     /// <summary>
-    /// Starts accepting a peer's progress reports for a task. Dispose the returned object to stop. Reports that have no subscription are ignored.
+    /// Starts accepting the progress reports that a peer sends for a task. Dispose the returned object to stop. Reports are ignored unless this method was
+    /// called for their sender and task.
     /// </summary>
     public IDisposable SubscribeToProgress(TaskId task, string peer)
     {
@@ -94,7 +95,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         });
     }
 
-    /// <summary>Sends a bid for an offer to signal that a local agent is free.</summary>
+    /// <summary>Replies to a task offer with a bid, which signals that an agent on this peer is available to do the task.</summary>
     public Task BidAsync(VerifiedOffer offer, string tool, Amount price) =>
         SendAsync(
             offer.Caller,

@@ -24,8 +24,8 @@ internal sealed record VerifiedOffer(PeerId Caller, string OfferId, string TaskT
 internal static class TaskOffers
 {
     /// <summary>
-    /// The number of bids that an offer should receive, regardless of how many workers exist. With this many bids, the best bidder is likely to be almost as
-    /// good as the best of all workers.
+    /// The target number of bids per task offer, regardless of how many workers exist. A sample of this size is likely to include a worker that is almost as
+    /// good as the best one.
     /// </summary>
     public const int TargetBids = 16;
 
@@ -33,7 +33,7 @@ internal static class TaskOffers
     private const int MaxIdLength = 64;
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
-    /// <summary>The validator and reader for the offers on topics with the prefix <see cref="Topics.TasksPrefix"/>.</summary>
+    /// <summary>Validates and parses the task offers that arrive on gossip topics with the prefix <see cref="Topics.TasksPrefix"/>.</summary>
     public static RecordTopic<VerifiedOffer> Topic { get; } = new(Read);
 
     /// <summary>Wraps an offer in a signed envelope.</summary>

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks.Routing;
 
 /// <summary>
-/// Ranks workers by expected success rate. The estimate combines the runs that this peer observed with the worker's reputation, which counts as much as 12
-/// runs. New workers therefore get a chance. What a worker claims about itself has no effect.
+/// Ranks workers by expected success rate. The estimate combines a worker's reputation with the runs of that worker that this peer observed. The reputation has
+/// the weight of 12 runs, so a worker with no observed runs can still be chosen. What a worker claims about itself has no effect.
 /// </summary>
 internal static class WorkerRanking
 {

@@ -19,7 +19,7 @@ namespace Hyperspace.Actors.Tasks.Routing;
 /// </summary>
 internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
 {
-    /// <summary>The prefix that is added to a task type to form the name of the tool through which its agents are called.</summary>
+    /// <summary>The prefix of the tool names under which worker agents are offered. Each name consists of this prefix followed by the task type.</summary>
     public const string NamePrefix = WorkerTags.TypePrefix;
 
     /// <summary>The tag that marks a tool as a worker.</summary>
@@ -32,7 +32,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => network.LocalPeerId;
 
-    /// <summary>Returns the tool name for a task type. The name is also the tag by which its workers are discovered.</summary>
+    /// <summary>
+    /// Returns the name of the tool under which the workers for a task type are offered. The same name is used as a tag to discover those workers.
+    /// </summary>
     public static string GetToolName(string taskType) => WorkerTags.TypePrefix + taskType;
 
     /// <summary>

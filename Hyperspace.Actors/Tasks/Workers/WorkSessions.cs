@@ -16,8 +16,8 @@ namespace Hyperspace.Actors.Tasks.Workers;
 internal sealed record WorkSession(string WorkId, SessionId SessionId, bool IsDedicated);
 
 /// <summary>
-/// Creates the sessions in which agents work. A task from another peer gets a dedicated session, whose budget is the price that the other peer paid. A local
-/// task runs in the task's own session, so all its costs come from one budget. If this peer is killed while running a step, the caller may submit the step
+/// Creates the sessions in which agents work on tasks. A task from another peer gets a dedicated session, whose budget is the price that the other peer paid. A
+/// local task reuses its existing session, so all its costs come from one budget. If this peer is killed while running a step, the caller may submit the step
 /// again. The step then gets the same session and work id, so the agent can find its earlier progress.
 /// </summary>
 internal static class WorkSessions

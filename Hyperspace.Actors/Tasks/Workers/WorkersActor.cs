@@ -112,8 +112,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Bids on a task offer if an agent is available and the offered budget covers the agent's price. The bid is sent only with a certain probability. The more
-    /// workers the caller knows of, the lower that probability is.
+    /// Bids on a task offer if an agent is available and the offered budget covers the agent's price. To limit the number of bids, this peer bids only on a
+    /// random fraction of such offers. The more workers the offer's sender knows of, the smaller that fraction is.
     /// </summary>
     private void OnOffer(GossipReceived message)
     {

@@ -42,7 +42,9 @@ internal sealed record WorkersState
             Canceled = Canceled.Count < MaxCanceled ? Canceled.Insert(0, cancel) : Canceled.RemoveAt(Canceled.Count - 1).Insert(0, cancel),
         };
 
-    /// <summary>Returns whether a request was canceled before it arrived.</summary>
+    /// <summary>
+    /// Returns whether a cancellation was already received for the given task assignment. A cancellation can overtake the assignment that it refers to.
+    /// </summary>
     public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Contains(new WorkerCommands.Cancel(assign.Peer, assign.WorkId));
 
     /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>

@@ -22,8 +22,8 @@ internal sealed record A2aAgentError(int Code, string Message, bool IsReadable =
 }
 
 /// <summary>
-/// A response from an A2A agent: a message, a task, a task update or an error. Supports A2A 1.0 and 0.3. A missing field is tolerated unless this type needs
-/// it.
+/// A response from an A2A agent: a message, a task, a task update or an error. Supports A2A 1.0 and 0.3. Parsing is lenient: only the fields that this type
+/// uses must be present.
 /// </summary>
 /// <param name="Body">The message or task. Undefined if the response is an error.</param>
 /// <param name="Error">The error, or null if the request succeeded.</param>
@@ -37,7 +37,7 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
     /// <summary>Creates an error response for a body that could not be parsed.</summary>
     public static A2aAgentResponse Unreadable(string message) => new(default, new A2aAgentError(0, message, IsReadable: false));
 
-    /// <summary>Parses a response body of the JSON-RPC or HTTP+JSON binding.</summary>
+    /// <summary>Parses the body of an A2A response, in either the JSON-RPC or the HTTP+JSON format.</summary>
     public static A2aAgentResponse Parse(string text)
     {
         if (UntrustedJson.Sanitize(text) is not { } clean)
@@ -73,7 +73,7 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
     /// <summary>The conversation id, or null if the response does not include it.</summary>
     public string? ContextId => Body.GetStringOrNull("contextId");
 
-    /// <summary>The task state in A2A 0.3 spelling, such as "working" or "input-required". Empty if the response has no state.</summary>
+    /// <summary>The task state, using the names from A2A 0.3, such as "working" or "input-required". Empty if the response has no state.</summary>
     public string State
     {
         get
@@ -83,7 +83,7 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
         }
     }
 
-    /// <summary>Whether no further updates will arrive without another message from the client.</summary>
+    /// <summary>Whether the agent has stopped sending updates. Any further update requires a new message from the client.</summary>
     public bool IsFinal =>
         Error is not null || IsMessage || State is "completed" or "failed" or "canceled" or "cancelled" or "rejected" or "input-required" or "auth-required";
 

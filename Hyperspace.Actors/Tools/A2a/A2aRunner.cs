@@ -152,7 +152,10 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         return last;
     }
 
-    /// <summary>Polls the task until it has ended or was interrupted (for example, to ask for input), and its complete content is available.</summary>
+    /// <summary>
+    /// Polls the agent until the task has ended or is interrupted, for example to ask for input. Polling continues until the agent has returned the full task
+    /// rather than a partial update.
+    /// </summary>
     private async Task<A2aAgentResponse> PollUntilFinishedAsync(
         A2aClient client,
         A2aAgentResponse response,

@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Tools.A2a;
 /// <param name="Refusal">The reason that the card could not be read, or null on success.</param>
 internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, string Json, AgentProfile? Profile, bool IsUntrusted, Refusal? Refusal)
 {
-    /// <summary>Returns warnings for the agent's owner after the agent is registered under the given name, or null if there are none.</summary>
+    /// <summary>Returns the warnings to show to the user who registered the agent under the given name, or null if there are no warnings.</summary>
     public string? GetRegistrationNote(string name)
     {
         string?[] notes =
@@ -168,8 +168,8 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     }
 
     /// <summary>
-    /// Sends a GET request. Returns the response and whether the server has a public address. If it does, any addresses in the response must be treated as
-    /// untrusted.
+    /// Sends a GET request. Returns the response and whether the server has a public network address. A public server is untrusted, so any URLs in its response
+    /// must also be treated as untrusted.
     /// </summary>
     private async Task<(HttpResponseMessage Response, bool IsForeign)> SendAsync(
         Uri url,

@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Tools.A2a;
 internal sealed record AgentInterface(string Url, bool IsRest, bool IsLegacy, string Tenant, bool Streams)
 {
     /// <summary>
-    /// Returns the interface that the agent's card declares, followed by fallbacks in case the card is inaccurate. Try a fallback only if the agent rejected
-    /// the request as unsupported, so that no work is done twice.
+    /// Returns the ways to call the agent: first the endpoint and protocol from its card, then fallbacks in case the card is wrong. Try a fallback only if the
+    /// agent rejected the request as unsupported, so that no work is done twice.
     /// </summary>
     public IEnumerable<AgentInterface> GetVariants()
     {
@@ -46,7 +46,7 @@ internal sealed record A2aConfiguration(AgentInterface? Interface, IReadOnlyDict
     public static A2aConfiguration Parse(string configuration) => JsonSerializer.Deserialize<A2aConfiguration>(configuration, JsonSerializerOptions.Web)!;
 
     /// <summary>
-    /// The agent's URL and headers in the form of MCP server settings. This form lets A2A reuse the MCP code that validates headers and redacts secrets.
+    /// The agent's URL and headers, represented as MCP server settings. A2A calls can thus reuse the MCP code that validates headers and redacts secrets.
     /// </summary>
     public McpServerSpec Endpoint => new(Interface?.Url ?? "http://none", [], new Dictionary<string, string>()) { Headers = Headers };
 

@@ -106,7 +106,7 @@ public static class ContentBlocks
         return document.RootElement.GetStringOrNull("type") is not null ? new ContentBlock { Json = json, Data = block.Data } : null;
     }
 
-    /// <summary>Returns whether the block contains only text. Such a block adds nothing to the plain text of the tool result.</summary>
+    /// <summary>Returns whether the block contains only text. Such a block is redundant, because the tool result already includes the same text.</summary>
     internal static bool IsPlainText(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);

@@ -4,15 +4,15 @@ namespace Hyperspace.Actors.Tools.Common;
 internal static class ToolLimits
 {
     /// <summary>
-    /// The maximum number of paid tool runs for other peers at one time. A tool can keep running after its RPC call has ended, so limiting the number of calls
-    /// is not enough.
+    /// The maximum number of paid tool runs that this peer executes concurrently for other peers. A limit on RPC calls would not be enough, because a tool can
+    /// keep running after its call has ended.
     /// </summary>
     public const int MaxPaidRuns = 1024;
 
     /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>
     public static readonly TimeSpan MaxRunDuration = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum run duration of a tool whose work is done by a connected agent. The caller polls for the result.</summary>
+    /// <summary>The maximum run duration of a tool that is implemented by an agent connected to this peer. The caller polls for the result.</summary>
     public static readonly TimeSpan MaxAgentRunDuration = TimeSpan.FromDays(1);
 
     /// <summary>
@@ -21,7 +21,8 @@ internal static class ToolLimits
     public const int MaxStreams = 256;
 
     /// <summary>
-    /// The maximum number of tokens that a streaming tool can produce before they are sent to the caller. These tokens are wasted if the caller disconnects.
+    /// The maximum number of tokens that a streaming tool has produced but that have not been sent to the caller yet. These tokens are wasted if the caller
+    /// disconnects.
     /// </summary>
     public const int MaxBufferedTokens = 256;
 
@@ -35,14 +36,14 @@ internal static class ToolLimits
     public const int MaxParametersLength = 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of tools that this peer offers. This is the number that fits in the record that advertises them. Advertised skills and agents have a
-    /// separate limit of the same size.
+    /// The maximum number of tools that this peer offers. More tools would not fit in the record that advertises them to other peers. Advertised skills and
+    /// agents have a separate limit of the same size.
     /// </summary>
     public const int MaxTools = 512;
 
     /// <summary>
-    /// The maximum size of an A2A agent card, in bytes. Cards are limited because other peers cache many of them. If a card does not fit in this peer's
-    /// capability record, other peers fetch the card separately.
+    /// The maximum size of an A2A agent card, in bytes. The size is limited because peers cache many cards. A card that does not fit in the record that
+    /// advertises this peer's tools is fetched separately.
     /// </summary>
     public const int MaxCardBytes = 64 * 1024;
 
@@ -50,8 +51,8 @@ internal static class ToolLimits
     public const int MaxCalls = 2048;
 
     /// <summary>
-    /// The maximum number of free tool runs for other peers at one time. The limit is lower than for paid runs, because a free run costs the caller nothing and
-    /// continues even if the caller disconnects.
+    /// The maximum number of free tool runs that this peer executes concurrently for other peers. The limit is lower than for paid runs, because a free run
+    /// costs the caller nothing and continues even if the caller disconnects.
     /// </summary>
     public const int MaxFreeRuns = 256;
 
@@ -59,24 +60,26 @@ internal static class ToolLimits
     public const int MaxMcpRegistrations = 8;
 
     /// <summary>
-    /// How long an MCP server keeps running after a client has listed its tools without registering any. The server is kept because the client usually
-    /// registers it next.
+    /// How long an MCP server keeps running after a client has listed the server's tools without registering any. The server is kept running because the client
+    /// usually registers some of those tools next.
     /// </summary>
     public static readonly TimeSpan UnregisteredMcpServerLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>The maximum number of this peer's follower processes that can run tools for the leader process.</summary>
     public const int StandbyProcesses = 32;
 
-    /// <summary>The maximum number of concurrent calls on one follower. Additional calls run on the leader.</summary>
+    /// <summary>The maximum number of concurrent tool calls on one follower process. Additional calls run in the leader process.</summary>
     public const int StandbyCalls = 64;
 
     /// <summary>
-    /// The maximum size of a message between the leader process and a follower process, in bytes. A message contains either a tool result, or a tool call with
-    /// the MCP server's environment variables. A call that exceeds this size runs on the leader instead.
+    /// The maximum size of a message between the leader process and a follower process, in bytes. A message contains either a tool call or a tool result. A
+    /// call also includes the environment variables of the tool's MCP server. If a call exceeds this size, it runs in the leader process instead.
     /// </summary>
     public const int StandbyFrameBytes = 8 * 1024 * 1024;
 
-    /// <summary>The heartbeat timeout of a connection between leader and follower. Each side sends a heartbeat every 2 seconds.</summary>
+    /// <summary>
+    /// How long the connection between a leader process and a follower process can be silent before it is closed. Each side sends a heartbeat every 2 seconds.
+    /// </summary>
     public static readonly TimeSpan StandbySilence = TimeSpan.FromSeconds(10);
 
     /// <summary>How long an unused MCP server keeps running in a follower process.</summary>

@@ -7,6 +7,6 @@ namespace Hyperspace.Actors.Tools.Definitions;
 /// <param name="Tags">The lowercase tags.</param>
 internal sealed record DescribedCapability(string Type, string Name, string Description, IReadOnlyList<string> Tags)
 {
-    /// <summary>The part of the capability's id that follows the peer id.</summary>
+    /// <summary>The capability's id without the leading peer id, in the form <c>{type}/{name}</c>.</summary>
     public string Path => $"{Type}/{Name}";
 }

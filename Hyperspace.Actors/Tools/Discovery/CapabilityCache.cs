@@ -4,7 +4,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// A cached record of another peer's capabilities. Includes when the record was received and which source (such as the DHT or gossip) first provided it.
+/// A cached record of another peer's capabilities. The entry also stores when the record was received and which source (such as the DHT or gossip) first
+/// provided it.
 /// </summary>
 internal sealed record CachedCapabilities(PeerCapabilities Record, string Tier, DateTimeOffset ReceivedAt, long LastUsed);
 
@@ -48,7 +49,7 @@ internal sealed record CapabilityCache(int Capacity)
     /// <summary>Returns a cache in which the peer is marked as most recently used.</summary>
     public CapabilityCache Touch(PeerId peer) => Find(peer) is { } known ? MarkUsed(known with { LastUsed = _clock + 1 }, known) : this;
 
-    /// <summary>Returns a cache without the peer's record. Used when the record turns out to be wrong.</summary>
+    /// <summary>Returns a copy of the cache without the given peer's record. Used when the record turns out to be wrong.</summary>
     public CapabilityCache Remove(PeerId peer) =>
         Find(peer) is { } known ? this with { _peers = _peers.Remove(peer), _byLastUse = _byLastUse.Remove(known.LastUsed) } : this;
 

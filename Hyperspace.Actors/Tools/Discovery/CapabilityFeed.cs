@@ -9,8 +9,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Sends the capabilities of this peer and other peers to the search index (the matrix actor). Another peer's capabilities expire from the index when that
-/// peer's capability record expires.
+/// Sends the capabilities of this peer and other peers to the local search index (the matrix actor). Entries for another peer expire together with the record
+/// that advertised them.
 /// </summary>
 /// <param name="matrix">The matrix actor, or null if there is none.</param>
 /// <param name="self">This peer's id.</param>

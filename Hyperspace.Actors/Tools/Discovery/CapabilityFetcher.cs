@@ -7,8 +7,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Fetches a peer's capability record from that peer, falling back to the DHT, and caches the result. Concurrent requests for the same record share one fetch.
-/// This type is thread-safe.
+/// Fetches and caches the record that lists another peer's capabilities. That peer is asked first, and the DHT is the fallback. Concurrent requests for the
+/// same record share one fetch. This type is thread-safe.
 /// </summary>
 internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store)
 {

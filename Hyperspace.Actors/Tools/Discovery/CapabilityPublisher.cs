@@ -9,8 +9,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// The signed record that advertises this peer's capabilities. The record is signed again when the tools or addresses change, and before it expires. Its
-/// sequence number is the signing time in milliseconds, so the number keeps increasing across restarts and failovers.
+/// The signed record that advertises this peer's capabilities. The record is signed again when the tools or addresses change, and before it expires. The
+/// record's sequence number is the signing time in milliseconds, so the number keeps increasing across restarts and failovers.
 /// </summary>
 internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
 {
@@ -46,7 +46,7 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
         }
     }
 
-    /// <summary>Returns the tools that other peers can call. A peer that runs with the light profile offers no tools.</summary>
+    /// <summary>Returns the tools that other peers can call. The result is empty unless this peer runs with <c>--profile full</c>.</summary>
     public IEnumerable<ToolDefinition> Offered() => peer.Options.Profile != PeerProfile.Full ? [] : catalog.State.Tools.Values.Select(t => t.Definition);
 
     private IEnumerable<DescribedCapability> Described() => peer.Options.Profile != PeerProfile.Full ? [] : catalog.State.Described.Values;

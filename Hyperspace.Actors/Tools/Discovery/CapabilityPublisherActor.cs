@@ -11,19 +11,21 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// <summary>The messages that the capability publisher accepts.</summary>
 internal static class PublisherCommands
 {
-    /// <summary>A message that schedules publishing the capability record, because the tools changed or a new peer connected.</summary>
+    /// <summary>
+    /// A message that tells the publisher to publish this peer's capability record shortly. Sent when the tools change or a new peer connects.
+    /// </summary>
     public sealed record Publish;
 
     /// <summary>
-    /// A message that answers another peer's query by publishing this peer's capability record on the topic <c>hyperspace/capabilities</c>. The message is
-    /// ignored if a query was just answered.
+    /// A message that tells the publisher to answer another peer's search query. The answer is this peer's capability record, published on the topic
+    /// <c>hyperspace/capabilities</c>. The message is ignored if another query was answered within the last second.
     /// </summary>
     public sealed record Answer;
 }
 
 /// <summary>
-/// Publishes this peer's capability record to the DHT and over gossip. Also announces this peer in the DHT as a provider for each of its tools' tags. Bursts of
-/// changes are debounced, and failed DHT writes are retried.
+/// Publishes this peer's capability record to the DHT and over gossip. For each tag of this peer's tools, also announces in the DHT that this peer provides the
+/// tag. Bursts of changes are debounced, and failed DHT writes are retried.
 /// </summary>
 internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 {
@@ -45,7 +47,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private bool _routeAgain;
     private int _failures;
 
-    /// <summary>Creates the publisher. Only a peer that runs with the full profile has one.</summary>
+    /// <summary>Creates the publisher. A peer has a publisher only if it runs with <c>--profile full</c>.</summary>
     public CapabilityPublisherActor(PeerServices peer, OwnRecord own, IActorRef gossip)
     {
         _peer = peer;

@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Validates DHT records in the <c>hyperspace</c> namespace. The key <c>/hyperspace/peer/{peerId}</c> must hold a capability record signed by that peer. The
-/// record with the highest sequence number wins.
+/// Validates DHT records in the <c>hyperspace</c> namespace. The key <c>/hyperspace/peer/{peerId}</c> must hold a capability record signed by the peer that the
+/// key names. If a key has several records, the one with the highest sequence number wins.
 /// </summary>
 public sealed class CapabilityRecordValidator(TimeProvider time) : IRecordValidator
 {
@@ -44,7 +44,9 @@ public sealed class CapabilityRecordValidator(TimeProvider time) : IRecordValida
     }
 }
 
-/// <summary>A gossip message from a topic under <c>hyperspace/capabilities</c>, containing either a record or a query.</summary>
+/// <summary>
+/// A gossip message from a topic under <c>hyperspace/capabilities</c>. The message contains either a peer's capability record or a search query.
+/// </summary>
 /// <param name="Envelope">The signed envelope.</param>
 /// <param name="Record">The author's capability record, or null if the message is a query.</param>
 /// <param name="Query">The author's query, or null if the message is a record.</param>
@@ -53,7 +55,7 @@ internal sealed record ReceivedCapabilities(SignedEnvelope Envelope, PeerCapabil
 /// <summary>Validates messages on the gossip topics under <c>hyperspace/capabilities</c>.</summary>
 internal static class CapabilityGossip
 {
-    /// <summary>The topic definition for the prefix <see cref="Topics.Capabilities"/>.</summary>
+    /// <summary>Validates and parses the messages on gossip topics with the prefix <see cref="Topics.Capabilities"/>.</summary>
     public static RecordTopic<ReceivedCapabilities> Topic { get; } = new(Read);
 
     /// <summary>
@@ -96,7 +98,9 @@ internal static class CapabilityQueries
             Lifetime
         );
 
-    /// <summary>Parses the query in a verified envelope, or returns null if the query is malformed or exceeds its limits.</summary>
+    /// <summary>
+    /// Parses a tool search query from a signed message that has already been verified. Returns null if the query is malformed or exceeds the size limits.
+    /// </summary>
     public static CapabilityQuery? Read(SignedEnvelope envelope)
     {
         try

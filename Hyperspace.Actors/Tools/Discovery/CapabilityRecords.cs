@@ -14,7 +14,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>The capabilities that a peer offers, parsed from a verified envelope.</summary>
+/// <summary>The capabilities that a peer offers, parsed from a signed message that has been verified.</summary>
 /// <param name="Peer">The peer that signed the record.</param>
 /// <param name="Sequence">The sequence number. A higher number replaces a lower one.</param>
 /// <param name="Tools">The peer's tools, excluding invalid entries.</param>
@@ -45,7 +45,7 @@ internal static class CapabilityRecords
     /// <summary>The maximum size of a signed record, in bytes. A record must fit in a DHT value and in a gossip message.</summary>
     public const int MaxBytes = 60 * 1024;
 
-    /// <summary>The validity period of a record. A peer that goes offline is forgotten after this time.</summary>
+    /// <summary>How long a capability record stays valid. When a peer goes offline, other peers forget its capabilities after this time.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(30);
 
     private const int EnvelopeOverhead = 512;
@@ -66,8 +66,8 @@ internal static class CapabilityRecords
     public static byte[] GetProviderKey(string tag) => [0x12, 0x20, .. SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace/cap/" + tag))];
 
     /// <summary>
-    /// Returns the tags to announce in the DHT for a set of tools. The tags are each tool's capabilities, its full name, and its name without the MCP server
-    /// prefix.
+    /// Returns the tags to announce in the DHT for a set of tools. Each tool contributes its capability tags and its full name. An MCP tool also contributes
+    /// its name without the server prefix.
     /// </summary>
     public static IReadOnlyList<string> GetTags(IEnumerable<ToolDefinition> tools, int maxCount = 512) =>
         [
@@ -80,10 +80,10 @@ internal static class CapabilityRecords
         ];
 
     /// <summary>
-    /// Builds this peer's capability record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until it fits. Agent cards are dropped
-    /// first, starting with the longest. Their hashes remain, and this peer serves the cards on request. Schemas are dropped next, also starting with the
-    /// longest. Callers can do without them, because this peer validates parameters anyway. Then skills and agents are dropped, and finally whole tools in
-    /// reverse alphabetical order.
+    /// Builds this peer's capability record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until the record fits. Agent cards are
+    /// dropped first, starting with the longest. The card hashes remain in the record, and this peer serves the cards on request. Tool schemas are dropped
+    /// next, also starting with the longest. Callers do not need the schemas, because this peer validates parameters anyway. Then skills and agents are
+    /// dropped. Finally, whole tools are dropped in reverse alphabetical order.
     /// </summary>
     public static CapabilityRecord Build(
         PeerIdentity identity,
@@ -164,7 +164,9 @@ internal static class CapabilityRecords
     public static PeerCapabilities? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason) =>
         SignedEnvelope.Open(bytes, now, out reason) is { } envelope ? Read(envelope, out reason) : null;
 
-    /// <summary>Parses the record in a verified envelope. Returns null and sets the reason if the record is invalid.</summary>
+    /// <summary>
+    /// Parses a capability record from a signed message that has already been verified. Returns null and sets the reason if the record is invalid.
+    /// </summary>
     public static PeerCapabilities? Read(SignedEnvelope envelope, out string reason)
     {
         reason = "";

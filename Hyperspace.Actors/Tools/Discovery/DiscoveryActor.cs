@@ -12,8 +12,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Handles <see cref="ToolCommands.Discover"/> and caches the capability records that arrive over gossip. When another peer's query matches this peer's tools,
-/// the actor asks the publisher to answer. At most <see cref="MaxConcurrentDiscoveries"/> searches run concurrently.
+/// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and caches the capability records that arrive over gossip. When another peer's query
+/// matches this peer's tools, this actor has this peer's capability record published as the answer. At most <see cref="MaxConcurrentDiscoveries"/> searches run
+/// concurrently.
 /// </summary>
 internal sealed class DiscoveryActor : HandlerActor
 {
@@ -31,7 +32,7 @@ internal sealed class DiscoveryActor : HandlerActor
     private readonly HashSet<string> _seenQueryIds = new(StringComparer.Ordinal);
     private int _running;
 
-    /// <summary>Creates the actor. The publisher is null if this peer runs with the light profile.</summary>
+    /// <summary>Creates the actor. The publisher is null unless this peer runs with <c>--profile full</c>.</summary>
     public DiscoveryActor(
         ToolDiscovery discovery,
         OwnRecord localRecord,

@@ -17,8 +17,8 @@ internal static class DiscoveryTiers
 }
 
 /// <summary>
-/// The state of one tool search. The search queries its sources (tiers) one after another, and stops when it has as many good matches as the caller requested.
-/// Each tool is labeled with the first tier that found it. This type does no I/O.
+/// The state of one tool search. The search queries its sources one after another, and stops when it has as many good matches as the caller requested. Each
+/// tool is labeled with the first source (tier) in which it was found. This type does no I/O.
 /// </summary>
 internal sealed class DiscoveryPlan
 {
@@ -41,7 +41,7 @@ internal sealed class DiscoveryPlan
     // A good match has the exact name, an exact tag, or half the weight of the query's most distinctive words.
     private const double GoodMatchScore = 0.5;
 
-    /// <summary>Whether the request has neither query words nor capabilities, and therefore matches every known tool.</summary>
+    /// <summary>Whether the search matches every known tool, because the request specifies no query words and no capability tags.</summary>
     public bool MatchesAll => ToolRanking.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
     /// <summary>
@@ -86,8 +86,8 @@ internal sealed class DiscoveryPlan
         };
 
     /// <summary>
-    /// Returns the tags to look up in the DHT. The tags are the requested capabilities and the words of the query. A hyphenated word is included both whole,
-    /// because it may be a tool name, and split into its parts.
+    /// Returns the tags to look up in the DHT: the requested capabilities and the words of the query. A hyphenated word is split into its parts. The whole word
+    /// is also included, because it may be a tool name.
     /// </summary>
     public IReadOnlyList<string> GetRoutingTags()
     {
@@ -103,7 +103,9 @@ internal sealed class DiscoveryPlan
         ];
     }
 
-    /// <summary>Adds the tools that one source (tier) found. A tool that was already found stays labeled with the earlier tier.</summary>
+    /// <summary>
+    /// Adds the tools that were found in one search source (tier), such as the DHT. A tool that was already found stays labeled with the earlier source.
+    /// </summary>
     public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools)
     {
         var (peerId, reputation) = (provider.ToString(), _reputationOf(provider.ToString()));
@@ -114,10 +116,10 @@ internal sealed class DiscoveryPlan
         }
     }
 
-    /// <summary>The query to send to the search index (the matrix actor) for scoring, or null if the query has no words.</summary>
+    /// <summary>The query text for which the search index scores the tools, or null if the query has no words.</summary>
     public string? Query => ToolRanking.GetWords(_command.Query).Count > 0 ? _command.Query : null;
 
-    /// <summary>The number of tools found, including tools that do not match.</summary>
+    /// <summary>The number of tools that the search has collected, including tools that do not match the query.</summary>
     public int FoundCount => _found.Count;
 
     /// <summary>Returns the best matches, up to the requested limit.</summary>

@@ -36,7 +36,7 @@ internal static class ToolDescriptors
 
     /// <summary>
     /// Returns whether a tool's price equals the price that the caller agreed to. Also returns true if the caller sent no price or the tool is now free.
-    /// Returns false even if the caller agreed to pay more, because the caller would then record the wrong cost.
+    /// Otherwise, even a lower price is a mismatch, because the caller would record the wrong cost.
     /// </summary>
     public static bool MatchesAgreedPrice(ToolDefinition tool, AgreedPrice? wire) =>
         wire is null

@@ -6,8 +6,9 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Ranks tools against a query. The ranking is deterministic and scans each tool once. A tool is scored by how well it matches the query's rarest words, or by
-/// its past success on similar queries, whichever is higher. The order of the matching tools comes from the search index (the matrix actor).
+/// Ranks tools by relevance to a query. Each tool gets the higher of two scores. One measures how well the tool matches the query's rarest words, and the other
+/// reflects the tool's past success on similar queries. The matching tools are sorted primarily by a separate ranking that the search index (the matrix actor)
+/// provides. The result is deterministic, and each tool is scanned once.
 /// </summary>
 /// <param name="query">The search query.</param>
 /// <param name="capabilities">The requested tags. A tool must have at least one of them.</param>

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>Converts call results to and from the form that sessions store for idempotent retries.</summary>
+/// <summary>Converts call results to and from the form in which a session stores them. A retry with the same idempotency key gets the stored result.</summary>
 internal static class CachedResults
 {
     public static KeptAnswer FromResult(InvocationResult result) =>

@@ -31,8 +31,8 @@ internal sealed class InFlightToolRuns(
     public bool IsRunning(CallKey call) => _running.ContainsKey(call);
 
     /// <summary>
-    /// Returns the outcome of running the tool for a request. The tool is started only if it is not already running or finished for that request. Returns null
-    /// if the request id was already used for a different call.
+    /// Returns the outcome of running the tool for a request. The tool is started only once per request, so repeated calls share the same run. Returns null if
+    /// the request id was already used for a different call.
     /// </summary>
     /// <param name="call">The caller and request id.</param>
     /// <param name="fingerprint">The hash of the call's tool and parameters.</param>

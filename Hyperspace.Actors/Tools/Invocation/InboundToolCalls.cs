@@ -24,8 +24,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Validates, runs and reports external calls to this peer's tools. The same checks run before a payment is accepted, whether the call arrives over RPC or
-/// HTTP.
+/// Validates and runs incoming calls to this peer's tools, and reports each completed call. RPC calls and HTTP calls go through the same checks before their
+/// payment is accepted.
 /// </summary>
 internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalog, Action<CallServed> report, CallLog log)
 {
@@ -82,8 +82,8 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public Task StopAsync() => _inFlight.StopAsync(DrainTimeout, peer.Time);
 
     /// <summary>
-    /// Finds a tool that this peer offers and validates the call's parameters. Also checks that a streaming call targets a streaming tool, and vice versa.
-    /// Returns the tool or a refusal.
+    /// Finds a tool that this peer offers and validates the call's parameters. Also checks that a streaming tool is called as a stream, and that any other tool
+    /// is not. Returns the tool or a refusal.
     /// </summary>
     public (RegisteredTool? Tool, Refusal? Refusal) Find(string name, string parameters, bool streams)
     {
@@ -120,7 +120,9 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public ByteString CreateReceiptBytes(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
         paid.IsZero ? ByteString.Empty : ByteString.CopyFrom(SealReceipt(payer, requestId, tool, paid).Bytes.Span);
 
-    /// <summary>Signs the receipt for a paid call. The receipt uses wall-clock time, because the payer compares it with its own clock.</summary>
+    /// <summary>
+    /// Signs the receipt for a paid call. The receipt's timestamp is the system time, because the payer checks the timestamp against its own clock.
+    /// </summary>
     public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
         Ratings.SealReceipt(peer.Identity, payer, requestId, tool.Name, paid, new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0));
 

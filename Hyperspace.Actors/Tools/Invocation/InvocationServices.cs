@@ -17,7 +17,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>The dependencies of an outgoing tool call: sessions, payer channels and other peers.</summary>
+/// <summary>The dependencies of an outgoing tool call: access to sessions, outgoing payment channels and other peers.</summary>
 internal sealed class InvocationServices(
     PeerServices peer,
     ToolCatalog catalog,
@@ -48,8 +48,8 @@ internal sealed class InvocationServices(
     public CapabilityStore Store => store;
 
     /// <summary>
-    /// Checks a remote tool's price against the call's maximum price. If the call has no maximum, the limit is the price last quoted or paid for the tool.
-    /// Returns a refusal, or null if the price may be paid.
+    /// Checks a remote tool's price against the call's maximum price. If the call has no maximum, the limit is the price that this peer last paid for the tool
+    /// or showed to its agents. Returns a refusal, or null if the price may be paid.
     /// </summary>
     /// <param name="provider">The tool's provider.</param>
     /// <param name="tool">The tool's name.</param>
@@ -68,7 +68,7 @@ internal sealed class InvocationServices(
         }
     }
 
-    /// <summary>The cache of recent tool results, both for other peers' calls and for this peer's sessions.</summary>
+    /// <summary>The cache of recent tool results. It covers both the calls that this peer served and the calls that its agents made.</summary>
     public ToolResultCache Results => results;
 
     /// <summary>Sends a message to a session and returns the reply. A timeout is returned as a refusal.</summary>
@@ -92,13 +92,13 @@ internal sealed class InvocationServices(
             var response => response,
         };
 
-    /// <summary>Sends a message to a payer channel and returns the reply. A timeout is returned as a refusal.</summary>
+    /// <summary>Sends a message to the actor of an outgoing payment channel and returns the reply. A timeout is returned as a refusal.</summary>
     public Task<Reply<T>> AskChannelAsync<T>(IPayerChannelMessage message)
         where T : class => AskAsync<ActorKeys.PayerChannels, T>(message, PaymentTimeout, "This peer has no payment channels, so it can only call free tools.");
 
     /// <summary>
-    /// Returns a provider's capability record, fetching it if the cached record does not list the tool. Returns null if no record is available before the
-    /// deadline.
+    /// Returns the record that lists a provider's tools. The record is fetched again if the cached copy does not list the requested tool. Returns null if no
+    /// record is available before the deadline.
     /// </summary>
     public async Task<PeerCapabilities?> GetCapabilityRecordAsync(PeerId provider, string tool, CancellationToken deadline)
     {

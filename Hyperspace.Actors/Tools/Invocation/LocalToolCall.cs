@@ -51,8 +51,8 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     }
 
     /// <summary>
-    /// Returns the tool's configuration for this call. If the tool is available only to this peer's agents and the call specifies a folder, the tool is
-    /// configured to read that folder.
+    /// Returns the tool's configuration for this call. If the call specifies a folder, the configuration tells the tool to read that folder. This applies only
+    /// to tools that are reserved for this peer's own agents.
     /// </summary>
     private string GetConfiguration(RegisteredTool tool)
     {

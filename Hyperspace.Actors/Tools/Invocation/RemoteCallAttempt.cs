@@ -13,7 +13,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>The result of one RPC call to a provider. At most one of the challenge, outcome, refusal and failure is set.</summary>
+/// <summary>
+/// The result of one RPC call to a provider. The result contains at most one of the following: a request for payment (challenge), the tool's outcome, a refusal
+/// or a failure.
+/// </summary>
 /// <param name="Receipt">The provider's confirmation that it accepted the voucher. May be present without an outcome.</param>
 /// <param name="Challenge">The provider's request for payment.</param>
 /// <param name="Outcome">The outcome, if the provider ran the tool.</param>
@@ -50,7 +53,7 @@ internal sealed record RemoteCallAttempt(
     /// <summary>Whether the call was never sent, so that the provider neither ran the tool nor was paid.</summary>
     public bool IsUnsent { get; init; }
 
-    /// <summary>Whether the provider accepted or refused the call's voucher. The value is unknown if the response does not show either.</summary>
+    /// <summary>Whether the provider accepted or refused the call's voucher. The value is <c>Unknown</c> if the response does not reveal which.</summary>
     public PaymentOutcome Payment =>
         Receipt is not null ? PaymentOutcome.Accepted
         : IsUnsent ? PaymentOutcome.Refused
@@ -69,7 +72,7 @@ internal sealed record RemoteCallAttempt(
             _ => null,
         };
 
-    /// <summary>Returns the refusal that explains why the attempt has no outcome.</summary>
+    /// <summary>Returns a refusal that explains why this attempt did not return a result from the tool.</summary>
     public Refusal ToRefusal(string fallbackMessage) =>
         Failure
         ?? (
@@ -156,8 +159,8 @@ internal sealed record RemoteCallAttempt(
         };
 
     /// <summary>
-    /// Returns whether a receipt matches the voucher that was sent. The receipt's cumulative amount may exceed the voucher's, because the provider may have
-    /// accepted newer vouchers before this call was retried.
+    /// Returns whether a receipt matches the voucher that was sent. The receipt may show a higher cumulative amount than the voucher. This happens when a call
+    /// is retried after the provider has accepted newer vouchers.
     /// </summary>
     private static bool MatchesVoucher(PaymentAccepted receipt, string requestId, Voucher sent) =>
         receipt.ChannelId.Equals(sent.ChannelId)

@@ -16,7 +16,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
 /// A streaming call to another peer's tool, paid per token. The maximum cost is reserved in the session's budget. When the stream ends, the session is charged
-/// the cost that the provider reports. The charge is never less than the cost of the received tokens, and never more than the vouchers authorized.
+/// the cost that the provider reports. The charge is at least the cost of the received tokens, and at most the amount that the vouchers authorized.
 /// </summary>
 internal sealed class RemoteToolStream(
     InvocationServices services,
@@ -304,7 +304,10 @@ internal sealed class RemoteToolStream(
         }
     }
 
-    /// <summary>Creates a receipt from the channel balances in the last token frame. Returns null if nothing was paid or the balances are invalid.</summary>
+    /// <summary>
+    /// Creates a payment receipt from the channel totals that the provider sent with the last batch of tokens. Returns null if nothing was paid or the totals
+    /// are invalid.
+    /// </summary>
     private PaymentReceipt? CreateReceipt(Voucher first, Amount cost) =>
         cost.IsZero || _lastTokens is not { AcceptedMicro: <= Amount.MaxMicroUnits } last || last.SpentMicro > last.AcceptedMicro
             ? null

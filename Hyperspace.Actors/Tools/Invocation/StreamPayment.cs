@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
 /// Pays in advance for the tokens of one streaming call. Vouchers are sent while earlier tokens are still arriving, so the stream does not pause for each
-/// payment. Only a limited number of tokens is prepaid at a time, and the total never exceeds the stream's maximum cost. Use an instance from one task only.
-/// When the stream ends, await the vouchers that are still in flight.
+/// payment. Only a limited number of tokens is prepaid at a time, and the total paid never exceeds the stream's maximum cost. This type is not thread-safe.
+/// When the stream ends, the caller must wait for the vouchers that are still being sent.
 /// </summary>
 /// <param name="services">The services that provide the channel and the network.</param>
 /// <param name="channelKey">The channel to pay from.</param>
@@ -37,7 +37,7 @@ internal sealed class StreamPayment(
     private readonly List<Task> _pendingSends = [];
     private long _paidTokens;
 
-    /// <summary>The total amount that the vouchers signed so far authorize for the stream.</summary>
+    /// <summary>The total amount that has been authorized for the stream so far, across all signed vouchers.</summary>
     public Amount AuthorizedAmount { get; private set; } = Amount.Zero(tool.Price.Currency);
 
     /// <summary>The provider's receipts.</summary>
@@ -141,8 +141,8 @@ internal sealed class StreamPayment(
     }
 
     /// <summary>
-    /// Returns the largest token count, up to <paramref name="tokens"/>, whose cost is within the stream's maximum. The result is never less than the number of
-    /// tokens already paid for.
+    /// Returns how many tokens the stream's maximum cost can cover, up to <paramref name="tokens"/>. The result is never less than the number of tokens already
+    /// paid for.
     /// </summary>
     private long GetAffordableTokens(long tokens)
     {

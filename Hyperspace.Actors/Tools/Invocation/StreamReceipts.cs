@@ -7,8 +7,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Tracks the receipts that a payer receives for one stream. Each receipt states the total paid so far, and the highest one serves as proof of payment when the
-/// provider is rated. Invalid and unrelated receipts are ignored. This type is thread-safe, because replies to vouchers and tokens arrive concurrently.
+/// Tracks the receipts that a payer receives for one stream. Each receipt states the total paid so far. The receipt with the highest total serves as proof of
+/// payment when the payer rates the provider. Invalid and unrelated receipts are ignored. This type is thread-safe, because receipts can arrive concurrently in
+/// voucher replies and in the token stream.
 /// </summary>
 /// <param name="payee">The provider that is paid.</param>
 /// <param name="payer">The payer.</param>

@@ -43,7 +43,8 @@ internal abstract partial class ToolCall
     private CallKey LocalCallKey => new(services.Catalog.Self.ToString(), RequestId);
 
     /// <summary>
-    /// Converts a result to the form that the session stores. A result that is too large for the session is cached temporarily in this process.
+    /// Converts a result to the form that the session stores. If the result is too large for the session to store, it is kept temporarily in this process's
+    /// cache.
     /// </summary>
     private KeptAnswer CacheResult(InvocationResult result)
     {
@@ -73,7 +74,7 @@ internal abstract partial class ToolCall
         };
     }
 
-    /// <summary>Updates the session with the recovered result of an earlier call. Until now, the session had recorded that result as lost.</summary>
+    /// <summary>Stores a recovered result in the session. Used when the result of an earlier call was recorded as lost and has now been retrieved.</summary>
     protected async Task<InvocationResult> RestoreAsync(InvocationResult result)
     {
         var restore = new SessionCommands.RestoreResult(command.SessionId, command.IdempotencyKey!, CreateTraceStep(result), CacheResult(result));

@@ -13,8 +13,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// The base class for local and remote tool calls within a session. A call reserves part of the session's budget, and commits or releases that reservation when
-/// it ends. It also adds a trace step with its time, cost and outcome. The reservation stays open only while a payment's outcome is unknown.
+/// The base class for local and remote tool calls within a session. A call reserves part of the session's budget. When the call ends, the reserved amount is
+/// either charged (committed) or released. The reservation outlives the call only if the payment's outcome is still unknown. The call's time, cost and outcome
+/// are recorded in the session's trace.
 /// </summary>
 internal abstract partial class ToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId)
 {
@@ -72,8 +73,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     }
 
     /// <summary>
-    /// Executes the call and invokes <paramref name="respond"/> once with an <see cref="InvocationResult"/> or a <see cref="Refusal"/>. The task may continue
-    /// afterward to resolve a payment whose outcome is unknown.
+    /// Executes the call and invokes <paramref name="respond"/> once with an <see cref="InvocationResult"/> or a <see cref="Refusal"/>. If the outcome of the
+    /// payment is unknown, this method may keep running after it responds, in order to determine that outcome.
     /// </summary>
     /// <param name="respond">Receives the result.</param>
     /// <param name="deadline">Canceled when the command times out.</param>
@@ -151,8 +152,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     }
 
     /// <summary>
-    /// Releases a budget reservation after the request to create it has timed out. The session may still process that request, and the reservation would
-    /// otherwise never be released. This method does not wait for the session's reply.
+    /// Releases a budget reservation that may or may not exist, because the request to create it timed out. If the session processes that request late, the
+    /// amount would otherwise stay reserved forever. This method does not wait for the session's reply.
     /// </summary>
     private Refusal AbandonReservation(Refusal timeoutRefusal)
     {
@@ -198,8 +199,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     }
 
     /// <summary>
-    /// Asks the session to commit or release the call's budget reservation. A session loses the reservations of free calls when it restarts, for example after
-    /// a failed write. In that case, this method creates the reservation again and retries.
+    /// Asks the session to commit or release the call's budget reservation. A session forgets the reservations of free calls when it restarts, for example
+    /// after a failed journal write. If the reservation is missing for that reason, this method creates it again and retries.
     /// </summary>
     private async Task<Reply<SessionView>> CompleteReservationAsync(ISessionMessage end, bool isFree)
     {
@@ -233,8 +234,9 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     }
 
     /// <summary>
-    /// Prepares a call to a local tool. Finds the tool, which must be streaming or non-streaming as requested, and validates the parameters. Then reserves a
-    /// zero amount in the session and prepares the tool's runner. Returns the tool or a refusal. A refusal is also recorded in the session's trace.
+    /// Prepares a call to a local tool. Finds the tool, checks that its streaming mode matches the call, and validates the parameters. Then creates a budget
+    /// reservation of zero in the session, because local calls are free, and checks that the tool is ready to run. Returns the tool or a refusal. A refusal is
+    /// also recorded in the session's trace.
     /// </summary>
     protected async Task<(RegisteredTool? Tool, Refusal? Refusal)> PrepareLocalToolAsync(string name, bool streams, CancellationToken deadline)
     {

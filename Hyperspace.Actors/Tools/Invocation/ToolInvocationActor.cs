@@ -6,8 +6,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Runs one <see cref="ToolCall"/> and replies to the caller. The reply is sent at the latest shortly after the deadline. If the outcome of the payment is
-/// still unknown at that point, the actor stays alive until it is resolved.
+/// Runs one <see cref="ToolCall"/> and replies to the caller. If the call misses its deadline, the actor replies shortly afterward anyway. The actor stays
+/// alive after replying until the outcome of the payment is known.
 /// </summary>
 internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 {

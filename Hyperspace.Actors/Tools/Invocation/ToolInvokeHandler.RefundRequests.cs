@@ -30,8 +30,7 @@ internal sealed partial class ToolInvokeHandler
     }
 
     /// <summary>
-    /// Returns the amount already paid for this request, or null if the request was not paid. The amount is looked up in the channel that the request's voucher
-    /// names.
+    /// Returns the amount already paid for this request, or null if the request was not paid. The request's voucher identifies the payment channel to check.
     /// </summary>
     private async Task<Contracts.Money.Amount?> GetEarlierPaymentAsync(ToolInvocation request) =>
         request.Voucher is { ChannelId.Length: 32 }
@@ -56,8 +55,9 @@ internal sealed partial class ToolInvokeHandler
     }
 
     /// <summary>
-    /// Handles a retry of a paid call whose outcome is not stored. Returns a failure with a refund if this peer's process exited while the tool was running, or
-    /// if the call was already refunded. Returns null if the call was served or no refund is issued.
+    /// Handles a retry of a paid call whose outcome is not stored. If this peer's process exited while the tool was running, refunds the call and returns a
+    /// failure that includes the refund. The same failure is returned if the call was already refunded. Returns null if the call was served or no refund is
+    /// issued.
     /// </summary>
     private async Task<ToolOutcome?> RefundLostCallAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
     {
@@ -81,7 +81,9 @@ internal sealed partial class ToolInvokeHandler
         return outcome.Refund.IsEmpty ? null : outcome;
     }
 
-    /// <summary>Refunds a failed call and attaches the refund to its outcome. If the refund is refused, appends the reason to the outcome's error.</summary>
+    /// <summary>
+    /// Refunds a failed call and attaches the refund to the call's outcome. If the refund is not approved, appends the reason to the call's error message.
+    /// </summary>
     private async Task<ToolOutcome> RefundAsync(PeerId caller, ToolInvocation request, Contracts.Money.Amount price, SignedEnvelope receipt, ToolOutcome failed)
     {
         if (calls.SealRefund(caller, request.Voucher.ChannelId, request.RequestId, price, receipt) is not { } record)

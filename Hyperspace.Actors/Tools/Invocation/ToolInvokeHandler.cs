@@ -18,8 +18,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Serves <c>tool.invoke</c> on the provider. All checks that can refuse a call run before the payment is accepted. A paid call runs only after its voucher is
-/// persisted, and only once.
+/// Serves the <c>tool.invoke</c> RPC method for this peer's tools. A payment is accepted only after the call has passed all checks. A paid call runs only once,
+/// and only after its voucher is persisted.
 /// </summary>
 internal sealed partial class ToolInvokeHandler(
     InboundToolCalls calls,
@@ -237,7 +237,10 @@ internal sealed partial class ToolInvokeHandler(
             request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;
     }
 
-    /// <summary>Checks the agreed price, the tool's readiness and the limit on paid runs. Returns a refusal, or null if the call can be paid and run.</summary>
+    /// <summary>
+    /// Checks that the caller agreed to the tool's price, that the tool is ready, and that the limit on concurrent paid runs is not reached. Returns a refusal,
+    /// or null if the call can be paid and run.
+    /// </summary>
     private async ValueTask<Refusal?> ValidateAsync(RegisteredTool tool, ToolInvocation request, CancellationToken cancellationToken) =>
         InboundToolCalls.ValidateAgreedPrice(tool.Definition, request.Agreed)
         ?? await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false)

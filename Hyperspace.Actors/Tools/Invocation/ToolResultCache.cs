@@ -11,8 +11,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
 /// Caches the outcomes of served calls by caller and request id, so that a caller can retry after a broken connection. The cache has three partitions: small
-/// outcomes, large outcomes of paid calls, and large outcomes of free calls. An outcome can evict entries only from its own partition. Each partition is
-/// bounded by count and size and evicts its oldest entry first. This type is thread-safe.
+/// outcomes, large outcomes of paid calls, and large outcomes of free calls. Each partition is bounded by count and size. A full partition evicts its own
+/// oldest entry and never affects the other partitions. This type is thread-safe.
 /// </summary>
 /// <param name="paid">The outcomes of paid calls in the payments journal, or null to use memory only.</param>
 /// <param name="capacity">The maximum number of outcomes in each partition.</param>

@@ -31,7 +31,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
 
     protected ToolCommands.Stream Terms => command;
 
-    /// <summary>The start of the stream's output, which is recorded in the trace.</summary>
+    /// <summary>The first part of the stream's output. Only this part is recorded in the session's trace.</summary>
     protected string OutputPrefix => _outputPrefix.ToString();
 
     /// <summary>Creates a local or remote streaming call for a command, or returns a refusal if the command is invalid.</summary>
@@ -74,7 +74,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
         }
     }
 
-    /// <summary>Commits the stream's cost and records the start of its output in the trace.</summary>
+    /// <summary>Charges the stream's cost to the session, and records the first part of the stream's output in the session's trace.</summary>
     protected async Task<InvocationResult> CommitStreamAsync(string? error, Amount cost, PaymentReceipt? receipt = null) =>
         await CommitAsync(new ToolRunResult(error is null, OutputPrefix, null, error), cost, receipt).ConfigureAwait(false) with
         {

@@ -22,12 +22,15 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Serves <c>tool.stream</c> on the provider. Tokens are sent only after they are paid for, and the tool is paused while it waits for vouchers. Each request id
-/// is served once, so an earlier payment cannot be reused for a second run.
+/// Serves the <c>tool.stream</c> RPC method for this peer's streaming tools. Tokens are sent only after they are paid for, and the tool is paused until the
+/// next voucher arrives. Each request id is served once, so an earlier payment cannot be reused for a second run.
 /// </summary>
 internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRegistry registry, TimeProvider time)
 {
-    /// <summary>The minimum interval between receipts in voucher replies. Signing a receipt for every token would reduce throughput by a third.</summary>
+    /// <summary>
+    /// The minimum time between two signed receipts. Receipts are sent in the replies to vouchers, and signing one for every token would reduce throughput by a
+    /// third.
+    /// </summary>
     public static readonly TimeSpan ReceiptInterval = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<(PeerId Caller, string RequestId), RunningStream> _running = new();
@@ -45,7 +48,10 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
 
         public StreamAllowance Allowance => allowance;
 
-        /// <summary>The amount spent on the stream so far, as persisted. Voucher handlers read this value concurrently while the stream updates it.</summary>
+        /// <summary>
+        /// The amount spent on the stream so far, counting only persisted charges. The stream updates this value while other threads read it to handle incoming
+        /// vouchers.
+        /// </summary>
         public Amount Spent
         {
             get => new((ulong)Interlocked.Read(ref _spentMicro), tool.Price.Currency);

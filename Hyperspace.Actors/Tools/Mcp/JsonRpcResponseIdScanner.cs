@@ -4,8 +4,8 @@ using System.Text;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Extracts the top-level <c>id</c> from a JSON-RPC response that is too large to buffer or too malformed to parse. The id can be at any position. The scanner
-/// reads the message in chunks and buffers only a few bytes.
+/// Extracts the top-level <c>id</c> from a JSON-RPC response that is too large to buffer or too malformed to parse. The id can appear anywhere in the message.
+/// The scanner reads the message in chunks and buffers only a few bytes.
 /// </summary>
 internal sealed class JsonRpcResponseIdScanner
 {

@@ -9,14 +9,17 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// An open connection to one MCP server, with its most recent tool list. A bad response fails only its own call and never closes the connection.
+/// An open connection to one MCP server, together with the server's most recent tool list. An invalid response fails only the call that it answers and never
+/// closes the connection.
 /// </summary>
 internal sealed class McpConnection : IAsyncDisposable
 {
     private const int MaxPages = 256;
     private const int MaxToolListLength = 16 * 1024 * 1024;
 
-    /// <summary>The starting request id, chosen above the ids that the client library uses for its own requests.</summary>
+    /// <summary>
+    /// The first JSON-RPC request id that this class uses. The value is high enough to avoid the ids that the MCP client library uses for its own requests.
+    /// </summary>
     private const long FirstRequestId = 1000;
 
     private const string FirstStatelessVersion = "2026-07-28";

@@ -20,14 +20,16 @@ internal enum McpFraming
     /// <summary>The entire body is one message.</summary>
     SingleMessage,
 
-    /// <summary>The body contains no messages, as on an error page. Only its length is limited.</summary>
+    /// <summary>
+    /// The HTTP response body contains no MCP messages, for example because it is an error page. The body is passed through unchanged, up to a size limit.
+    /// </summary>
     None,
 }
 
 /// <summary>
-/// Sanitizes an MCP server's output so that a bad response cannot affect other calls. Without this stream, the client library would close the connection on
-/// some invalid responses. It would silently drop others, leaving their calls waiting. This stream replaces an oversized or unparsable response with an error
-/// response for the same call. It also replaces lone surrogates with U+FFFD.
+/// Sanitizes an MCP server's output so that one bad response cannot affect other calls. The MCP client library handles invalid responses poorly. It either
+/// closes the connection or silently drops the response, which leaves the call waiting. This stream therefore replaces an oversized or unparsable response with
+/// an error response for the same call. It also replaces unpaired UTF-16 surrogates with U+FFFD.
 /// </summary>
 internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadOnlyStream(inner)
 {
@@ -36,7 +38,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     /// </summary>
     public const int MaxMessageBytes = 12 * 1024 * 1024;
 
-    /// <summary>The JSON-RPC error code of the errors that replace invalid responses.</summary>
+    /// <summary>The JSON-RPC error code that a call receives when the MCP server's response to it is invalid.</summary>
     public const int InvalidResponseCode = -32099;
 
     private const int MaxRetainedCapacity = 64 * 1024;

@@ -6,14 +6,16 @@ namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
 /// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's standard input closes, which MCP defines as
-/// the shutdown signal. The server does not inherit the peer's full environment, because it may contain secrets. It gets only its configured variables and
+/// the shutdown signal. The peer's environment may contain secrets, so the server does not inherit all of it. The server gets only its configured variables and
 /// those listed in <see cref="InheritedVariables"/>. On Windows, that list includes the variables that every process needs.
 /// </summary>
 internal sealed class McpProcess : IAsyncDisposable
 {
     private const int MaxStderrLength = 2000;
 
-    /// <summary>The environment variables that a server inherits to locate its runtime, files and locale.</summary>
+    /// <summary>
+    /// The environment variables that an MCP server inherits from this peer. The server needs them to find its runtime and files, and to determine the locale.
+    /// </summary>
     private static readonly string[] InheritedVariables = OperatingSystem.IsWindows()
         ?
         [
@@ -77,7 +79,8 @@ internal sealed class McpProcess : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts the server's command. The process gets the server's configured environment variables and the few that it inherits from this peer.
+    /// Starts the MCP server's process. The process gets the environment variables that are configured for the server, plus a few variables inherited from this
+    /// peer.
     /// </summary>
     /// <exception cref="IOException">The process could not be started.</exception>
     public static McpProcess Start(McpServerSpec spec)

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Converts <c>tools/call</c> responses to tool results and preserves their content blocks. The JSON is parsed directly, because the client library rejects an
-/// entire result that contains an unknown block type. Later MCP revisions will introduce such types.
+/// Converts <c>tools/call</c> responses to tool results and preserves their content blocks. This class parses the JSON itself, because the MCP client library
+/// rejects an entire result if one block has an unknown type. Future MCP revisions will add block types that the library does not know.
 /// </summary>
 internal static class McpResultConverter
 {

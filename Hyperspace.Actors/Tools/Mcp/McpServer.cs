@@ -5,8 +5,9 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Manages the connection to one MCP server. The connection is opened on first use and reopened after a failure. The server continues to start even if callers
-/// stop waiting. After repeated failures, the server is not restarted for every call. Instead, restarts back off exponentially from 1 s to 30 s.
+/// Manages the connection to one MCP server. The connection is opened on first use and reopened after a failure. Once the server begins starting, the startup
+/// continues even if callers stop waiting. After repeated failures, the server is not restarted for every call. Instead, restarts back off exponentially from 1
+/// s to 30 s.
 /// </summary>
 /// <param name="spec">The server's connection settings.</param>
 /// <param name="time">The time provider.</param>
@@ -134,7 +135,8 @@ internal sealed class McpServer(
     }
 
     /// <summary>
-    /// Checks the server's health. Even a connected server is asked for its tool list again, because the credentials for it may have expired.
+    /// Checks the server's health by requesting its tool list. The request is sent even if the server is already connected, because this peer's credentials for
+    /// the server may have expired.
     /// </summary>
     /// <param name="name">The server name to report in the status.</param>
     public async Task<McpServerStatus> CheckAsync(string name)
@@ -165,7 +167,7 @@ internal sealed class McpServer(
         }
     }
 
-    /// <summary>Closes a failed connection, unless it has already been replaced.</summary>
+    /// <summary>Closes a failed connection. Does nothing if a new connection has already replaced it.</summary>
     public async Task DropAsync(McpConnection failed)
     {
         lock (_gate)

@@ -5,9 +5,9 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Performs the handshake with an MCP server. Tries <c>initialize</c> first, then <c>server/discover</c>. If both fail for an HTTP server, tries
-/// <c>initialize</c> again, because a server that is waking from sleep may fail its first requests. The last resort for an HTTP server is the 2024 HTTP+SSE
-/// transport. See docs/decisions/ADR-0029-mcp-initialize-first.md.
+/// Performs the handshake with an MCP server. Tries <c>initialize</c> first, then <c>server/discover</c>. An HTTP server that has been idle may fail its first
+/// requests while it starts up. If both attempts fail for an HTTP server, <c>initialize</c> is therefore tried again. The last resort for an HTTP server is the
+/// older HTTP+SSE transport from 2024. See docs/decisions/ADR-0029-mcp-initialize-first.md.
 /// </summary>
 internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, Action<IReadOnlyCollection<McpTool>> onToolsListed)
 {

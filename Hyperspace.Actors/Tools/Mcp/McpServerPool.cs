@@ -58,7 +58,7 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
     /// <summary>Returns whether a server is connected and can be called immediately.</summary>
     public bool IsConnected(string key) => _servers.TryGetValue(key, out var server) && server.IsConnected;
 
-    /// <summary>Checks a server's health. Even a connected server is asked for its tool list again.</summary>
+    /// <summary>Checks a server's health by requesting its tool list. The request is sent even if the server is already connected.</summary>
     public async Task<McpServerStatus> CheckAsync(string key, string name) =>
         _servers.TryGetValue(key, out var server) ? await server.CheckAsync(name).ConfigureAwait(false) : new McpServerStatus(name);
 
@@ -129,7 +129,7 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
         }
     }
 
-    /// <summary>Closes a failed connection, unless it has already been replaced.</summary>
+    /// <summary>Closes a failed connection. Does nothing if a new connection has already replaced it.</summary>
     public Task DropAsync(string key, McpConnection failed) => _servers.TryGetValue(key, out var server) ? server.DropAsync(failed) : Task.CompletedTask;
 
     /// <summary>Removes a server from the pool and stops its process.</summary>
@@ -144,8 +144,8 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
     public async ValueTask DisposeAsync() => await Task.WhenAll(_servers.Keys.ToList().ConvertAll(RemoveAsync)).ConfigureAwait(false);
 
     /// <summary>
-    /// Returns whether an exception was caused by the connection or the server's response. Any other exception is a bug in this peer. Argument exceptions count
-    /// as server failures, because the client library throws them when a tool's schema does not describe an object.
+    /// Returns whether an exception was caused by the connection or the server's response. Any other exception is a bug in this peer. Argument exceptions also
+    /// count as server failures. The MCP client library throws them when a server lists a tool whose schema does not describe an object.
     /// </summary>
     internal static bool IsServerFailure(Exception e) =>
         e

@@ -8,7 +8,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// The connection settings of an MCP server. The environment and headers may contain secrets, so they are persisted but never logged or returned.
+/// The connection settings of an MCP server. The environment variables and headers may contain secrets. They are persisted, but never logged or returned to
+/// clients.
 /// </summary>
 /// <param name="Url">The server's URL: <c>stdio://COMMAND</c> or <c>http(s)://…</c>.</param>
 /// <param name="Args">The command's arguments.</param>
@@ -70,7 +71,9 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     /// <summary>Returns whether both specs have the same server, environment and headers.</summary>
     public bool IsSame(McpServerSpec other) => Key == other.Key && IsSame(Env, other.Env) && IsSame(Headers, other.Headers);
 
-    /// <summary>Redacts this server's environment variable values and header values from its output, because they may be secrets.</summary>
+    /// <summary>
+    /// Removes the values of the server's environment variables and headers from text that the server produced, because those values may be secrets.
+    /// </summary>
     public string Redact(string text) =>
         Env
             .Values.Concat(Headers.Values)

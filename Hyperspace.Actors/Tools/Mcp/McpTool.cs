@@ -19,15 +19,15 @@ internal sealed record McpTool(string Name, string Description, string InputSche
     public string? UnusableReason { get; init; }
 
     /// <summary>
-    /// The SHA-256 hash of the tool's description and schema. The hash is stored when the tool is registered. This prevents a "rug pull", in which a server
-    /// changes the text shown to models after the tool was approved.
+    /// The SHA-256 hash of the tool's description and schema. The hash is stored when the tool is registered. It prevents a "rug pull" attack, in which a
+    /// server changes an approved tool's description or schema to mislead the models that read it.
     /// </summary>
     public string Pin { get; } =
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Description}\n{CanonicalSchema.ToCanonicalString(InputSchema)}")));
 
     /// <summary>
-    /// Describes how the tool differs from the definition that was approved at registration. The description is limited in length. Returns null if nothing has
-    /// changed.
+    /// Describes how the tool differs from the definition that was approved at registration. The returned text is limited in length. Returns null if nothing
+    /// has changed.
     /// </summary>
     public string? DescribeChangesSince(ToolDefinition approved)
     {
@@ -46,7 +46,7 @@ internal sealed record McpTool(string Name, string Description, string InputSche
         return string.Join("; ", changes.Take(MaxChanges)) + (changes.Count > MaxChanges ? "; and more" : "");
     }
 
-    /// <summary>Parses the tools in a <c>tools/list</c> response. Skips tools without a name, which cannot be called.</summary>
+    /// <summary>Parses the tools in a <c>tools/list</c> response. A tool without a name is skipped, because it cannot be called.</summary>
     /// <exception cref="FormatException">The response does not contain a tool list.</exception>
     public static IEnumerable<McpTool> ParseList(JsonElement response) =>
         response.ValueKind == JsonValueKind.Object && response.TryGetProperty("tools", out var tools) && tools.ValueKind == JsonValueKind.Array

@@ -13,8 +13,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// A tool runner for cluster members. If a tool needs files, agents or MCP servers that only the gateway process has, the runner forwards the call to the
-/// gateway.
+/// The tool runner that is used in cluster member processes. Some tools need files, agents or MCP servers that only the gateway process has. This runner
+/// forwards calls for those tools to the gateway.
 /// </summary>
 /// <param name="cluster">The cluster that connects this member to the gateway.</param>
 /// <param name="type">The provider type.</param>
@@ -102,7 +102,9 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     private Tool CreateToolReference(ToolDefinition definition, string configuration) =>
         new(definition.Name, definition.Price, new ToolProvider(type, configuration));
 
-    /// <summary>A reference to a tool. Omits the description and schema, which the gateway already has.</summary>
+    /// <summary>
+    /// Identifies a tool in messages to the gateway process. The tool's description and schema are omitted, because the gateway already has them.
+    /// </summary>
     internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IInternalMessage;
 
     /// <summary>A message that asks the gateway whether a tool is ready to run. The reply is a <see cref="Refusal"/> if the tool cannot run now.</summary>

@@ -16,7 +16,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// A remote peer's <c>tool.invoke</c> request, forwarded to the process that serves it. Each response frame is returned as an <see cref="InvocationFrame"/>.
+/// A message that forwards a remote peer's <c>tool.invoke</c> request to the cluster process that will serve it. Each response frame is returned as an
+/// <see cref="InvocationFrame"/>.
 /// </summary>
 /// <param name="Caller">The calling peer's id, authenticated by its connection to the gateway.</param>
 /// <param name="Payload">The serialized request.</param>
@@ -30,16 +31,16 @@ internal sealed record InvocationFrame(byte[] Payload) : ILargePart
     public bool IsLarge => Payload.Length >= ResponseBudget.LargeThresholdBytes;
 
     /// <summary>
-    /// Returns whether this frame confirms that a payment was accepted. Such a frame is always followed by another. Only the first field is read, because a
-    /// frame that contains a tool result can be large.
+    /// Returns whether this frame confirms that a payment was accepted. Such a frame is never the last one in a response. Only the frame's first field is
+    /// parsed, because a frame that contains a tool result can be large.
     /// </summary>
     public bool IsPaymentAccepted() => WireFormat.GetTagFieldNumber(new CodedInputStream(Payload).ReadTag()) == ToolInvocationFrame.PaymentAcceptedFieldNumber;
 }
 
 /// <summary>
 /// Routes each incoming <c>tool.invoke</c> call from the gateway process to the cluster process that serves it. A paid call goes to the process that hosts the
-/// voucher's channel. A call without a voucher goes to the process that hosts the caller's sharded entity. A retry therefore reaches the same process as the
-/// original call. If a process fails, its channels and the calls that they paid for fail together.
+/// call's payment channel. A call without a voucher goes to the process that is assigned to the calling peer. A retry therefore reaches the same process as the
+/// original call. A paid call and its payment channel also fail together if their process fails.
 /// </summary>
 internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls calls, ToolCatalog catalog, IReadOnlyActorRegistry registry)
 {

@@ -23,7 +23,9 @@ namespace Hyperspace.Actors.Tools.Members;
 /// <summary>Extension methods that distribute incoming tool calls across the processes of a cluster.</summary>
 internal static class MemberToolsExtensions
 {
-    /// <summary>Adds the shard region that assigns calls without a voucher to cluster processes, based on the calling peer.</summary>
+    /// <summary>
+    /// Adds the shard region that assigns each calling peer to a cluster process. That process serves all of the caller's tool calls that have no voucher.
+    /// </summary>
     public static AkkaConfigurationBuilder WithCallers(this AkkaConfigurationBuilder builder) =>
         builder.WithShardedEntities<CallerActor>(
             "callers",

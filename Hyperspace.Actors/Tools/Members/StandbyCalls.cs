@@ -13,7 +13,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// Runs the tool calls that a follower process receives from the leader over one connection. Also owns the MCP servers that are started for these calls.
+/// Runs the tool calls that a follower process receives from the leader process over one connection. This class also owns the MCP servers that are started for
+/// these calls.
 /// </summary>
 /// <param name="link">The connection to the leader.</param>
 /// <param name="status">Tracks the number of calls running in this process.</param>
@@ -65,8 +66,8 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
     }
 
     /// <summary>
-    /// Runs a call. The call is refused if its MCP server is not running yet or has failed. It is also refused if the tool's definition has changed since it
-    /// was approved.
+    /// Runs a tool call. The call is refused if the tool's MCP server is not running yet or has failed. The call is also refused if the tool's definition has
+    /// changed since the tool was approved.
     /// </summary>
     private async Task<StandbyFrame> RunAsync(StandbyCall call, McpRunner runner, CancellationToken cancellationToken)
     {

@@ -4,8 +4,8 @@ using Hyperspace.Actors.Tools.Mcp;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// The MCP servers that run in a follower process. Each server starts on its first call and stops when it has been idle for the
-/// <see cref="ToolLimits.StandbyServerIdle"/> timeout.
+/// The MCP servers that run in a follower process. Each server starts on its first call, and stops after it has been idle for the time set by
+/// <see cref="ToolLimits.StandbyServerIdle"/>.
 /// </summary>
 internal sealed class StandbyServers : IAsyncDisposable
 {
@@ -63,7 +63,7 @@ internal sealed class StandbyServers : IAsyncDisposable
     /// <summary>A handle that marks an MCP server as in use by one call until the handle is disposed.</summary>
     internal sealed class Use(StandbyServers servers, string key) : IDisposable
     {
-        /// <summary>Returns whether the server is running. If it is not, starts it in the background.</summary>
+        /// <summary>Returns whether the MCP server is running. If the server is not running, this method starts it in the background.</summary>
         public bool IsReadyOrStarts()
         {
             var isReady = servers.All.IsConnected(key);

@@ -29,8 +29,8 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
     public Task CancelAsync() => _stop.CancelAsync();
 
     /// <summary>
-    /// Stops the worker and waits a limited time for it to finish. This process may be about to start the peer, and an MCP server's orphaned child process must
-    /// not delay that.
+    /// Stops the worker and waits a limited time for it to finish. The wait is limited because this process may be about to become the leader. A child process
+    /// that an MCP server left behind must not delay that takeover.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

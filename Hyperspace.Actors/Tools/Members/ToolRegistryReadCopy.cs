@@ -6,8 +6,8 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// A cluster member's read-only copy of the gateway's tool registry. The gateway tags each incoming call with the current registry version, and the member
-/// waits until its copy has that version. A member therefore never serves a call with an outdated tool or price.
+/// A cluster member's read-only copy of the tool registry, which is maintained by the gateway process. The gateway tags each incoming call with the current
+/// registry version. The member waits until its copy has reached that version, so it never serves a call with an outdated tool or price.
 /// </summary>
 internal sealed class ToolRegistryReadCopy
 {
@@ -15,7 +15,7 @@ internal sealed class ToolRegistryReadCopy
     private static readonly TimeSpan WriteDelay = TimeSpan.FromMilliseconds(20);
     private volatile VersionSignal _current = new(0);
 
-    /// <summary>Creates the read copy on a member and keeps <paramref name="catalog"/> up to date.</summary>
+    /// <summary>Creates a cluster member's read-only copy of the tool registry. The copy keeps <paramref name="catalog"/> up to date.</summary>
     public ToolRegistryReadCopy(ActorSystem system, ToolCatalog catalog) => ReadCopies.Subscribe<Content>(system, Name, copy =>
         {
             catalog.State = (ToolRegistryState)ToolsJournal.Format.FromBytes(copy.Manifest, copy.Snapshot);
@@ -24,7 +24,7 @@ internal sealed class ToolRegistryReadCopy
             previous.Replaced.SetResult();
         });
 
-    /// <summary>Creates the action that the gateway invokes to publish the current catalog to the members.</summary>
+    /// <summary>Creates the action that the gateway process invokes to send the current tool catalog to the cluster members.</summary>
     public static Action CreateWriter(ActorSystem system, ToolCatalog catalog)
     {
         var write = ReadCopies.CreatePublisher(system, Name, WriteDelay);

@@ -8,12 +8,14 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Tools.Prices;
 
 /// <summary>
-/// Stores a quote for each tool: the price that this peer last showed to its agents or paid. A call that sets no maximum price pays at most the quote.
-/// Implementations are thread-safe.
+/// Stores a price quote for each tool. The quote is the price that this peer most recently paid for the tool or showed to its agents. A call that sets no
+/// maximum price pays at most the quoted price. Implementations are thread-safe.
 /// </summary>
 internal interface IPriceQuotes
 {
-    /// <summary>Returns a tool's quote, or null if the tool was never quoted or paid, or its quote was evicted.</summary>
+    /// <summary>
+    /// Returns the price that this peer last paid for a tool or showed to its agents. Returns null if no such price was stored or the entry was evicted.
+    /// </summary>
     ToolPrice? Find(ToolId toolId);
 
     /// <summary>Records prices that were just quoted or paid.</summary>
@@ -50,7 +52,7 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
         _shared?.CaptureChanges(connection);
     }
 
-    /// <summary>The tables that are mirrored to the peer's database, if it has one. All quotes are mirrored.</summary>
+    /// <summary>Declares that all price quotes are also copied to the peer's shared database, if one is configured.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["shown"]);
 
     /// <summary>Opens or creates the quote file in a data directory.</summary>

@@ -7,8 +7,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Registry;
 
 /// <summary>
-/// A thread-safe view of the tool registry's latest persisted state. RPC handlers and running calls read the catalog. Only the registry actor writes to it. On
-/// a cluster member, the only writer is the member's copy of the registry.
+/// A thread-safe view of the tool registry's latest persisted state. RPC handlers and running calls read the catalog, and only the registry actor updates it.
+/// In a cluster member process, the updates come from that member's copy of the registry instead.
 /// </summary>
 internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache schemas)
 {
@@ -22,7 +22,7 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     /// <summary>The runners that execute the tools.</summary>
     public ToolRunners Runners { get; } = runners;
 
-    /// <summary>The schema cache that validates the parameters of local and remote tools.</summary>
+    /// <summary>The cache of compiled JSON schemas that is used to validate the parameters of local and remote tools.</summary>
     public SchemaCache Schemas { get; } = schemas;
 
     /// <summary>A task that completes when the registry has been loaded from its journal.</summary>
@@ -34,7 +34,8 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     public IReadOnlyList<RegisteredTool> Local { get; init; } = [];
 
     /// <summary>
-    /// Finds a tool by name for one of this peer's agents. Registered tools take precedence over local-only tools. Returns null if there is no such tool.
+    /// Finds a tool by name for one of this peer's agents. A registered tool takes precedence over a built-in tool with the same name that needs no
+    /// registration. Returns null if there is no such tool.
     /// </summary>
     public RegisteredTool? FindForLocalCall(string name) => State.Tools.GetValueOrDefault(name) ?? Local.FirstOrDefault(tool => tool.Definition.Name == name);
 

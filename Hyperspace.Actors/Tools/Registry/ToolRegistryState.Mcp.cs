@@ -85,8 +85,8 @@ internal sealed partial record ToolRegistryState
     }
 
     /// <summary>
-    /// Updates the registry to match an MCP server's current tool list. A tool that is no longer listed is withdrawn. It is offered again if it later reappears
-    /// unchanged. New tools are offered only if the registration covered all of the server's tools, rather than a selection.
+    /// Updates the registry to match an MCP server's current tool list. A tool that the server no longer lists is withdrawn, but is offered again if it later
+    /// reappears unchanged. Newly listed tools are offered only if the server was registered with all of its tools selected.
     /// </summary>
     public ToolDecision Decide(McpToolsListed command)
     {

@@ -20,10 +20,13 @@ internal sealed record ToolRemoved(string Name) : IToolRegistryEvent;
 /// <summary>An event that records that an MCP server stopped listing a tool. The tool is offered again if it later reappears unchanged.</summary>
 internal sealed record ToolWithdrawn(string Name) : IToolRegistryEvent;
 
-/// <summary>An MCP server was registered. The names of its tools start with <paramref name="Prefix"/>.</summary>
+/// <summary>An event that records that an MCP server was registered. The names of the server's tools start with <paramref name="Prefix"/>.</summary>
 internal sealed record McpServerAdded(McpServerSpec Spec, string Prefix) : IToolRegistryEvent
 {
-    /// <summary>The price and tags for tools that the server adds later, or null if only selected tools were registered.</summary>
+    /// <summary>
+    /// The price and tags to apply to any tools that the MCP server adds later. Null if only selected tools were registered, in which case new tools are not
+    /// offered.
+    /// </summary>
     public McpOffer? AllToolsOffer { get; init; }
 }
 
@@ -34,10 +37,10 @@ internal sealed record McpOffer(Amount Price, IReadOnlyList<string> Capabilities
     public bool IsStateless { get; init; }
 }
 
-/// <summary>An MCP server was removed because none of its tools remain registered.</summary>
+/// <summary>An event that records that an MCP server was removed because none of its tools remain registered.</summary>
 internal sealed record McpServerRemoved(string Key) : IToolRegistryEvent;
 
-/// <summary>An event that records that a skill or agent is now advertised. It replaces any capability with the same type and name.</summary>
+/// <summary>An event that records that this peer now advertises a skill or agent. The new entry replaces any entry with the same type and name.</summary>
 internal sealed record CapabilityDescribed(DescribedCapability Capability) : IToolRegistryEvent;
 
 /// <summary>A skill or agent was withdrawn.</summary>
@@ -68,13 +71,13 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public ImmutableSortedDictionary<string, DescribedCapability> Described { get; init; } =
         ImmutableSortedDictionary<string, DescribedCapability>.Empty.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>The tools that their MCP servers no longer list, keyed by registered name.</summary>
+    /// <summary>The tools that are no longer offered because their MCP servers stopped listing them, keyed by registered name.</summary>
     public ImmutableSortedDictionary<string, RegisteredTool> Withdrawn { get; init; } =
         ImmutableSortedDictionary<string, RegisteredTool>.Empty.WithComparers(StringComparer.Ordinal);
 
     /// <summary>
-    /// The MCP tools that were unregistered individually and must not be offered again automatically. This applies only to servers that were registered with
-    /// all their tools. Maps each tool's registered name to its server's key.
+    /// The MCP tools that were unregistered individually, mapped from tool name to server key. A server that was registered with all its tools has its new
+    /// tools offered automatically. This map prevents the unregistered tools from being offered again in that way.
     /// </summary>
     public ImmutableSortedDictionary<string, string> Excluded { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal);
@@ -140,8 +143,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     }
 
     /// <summary>
-    /// Returns a refusal if any of the tools being replaced has a price, or null if all are free. This check prevents a registration that omits the price from
-    /// making a tool free by accident.
+    /// Returns a refusal if any of the tools being replaced has a price, or null if all are free. Without this check, registering a tool again and forgetting
+    /// the price would make the tool free.
     /// </summary>
     private static ToolDecision? RefuseIfPriced(IEnumerable<RegisteredTool> replaced) =>
         replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition is { } priced

@@ -32,8 +32,8 @@ internal interface IBuiltinTool
     void OnOffered(JsonElement configuration) { }
 
     /// <summary>
-    /// Runs the tool. The parameters match the registered schema, which may differ from <see cref="InputSchema"/>, so implementations must read them
-    /// defensively.
+    /// Runs the tool. The parameters were validated against the schema that the tool was registered with. That schema may differ from
+    /// <see cref="InputSchema"/>, so implementations must read the parameters defensively.
     /// </summary>
     Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken);
 }

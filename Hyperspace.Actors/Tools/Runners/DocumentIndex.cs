@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Tools.Runners;
 internal sealed record FoundPassage(string File, Passage Passage, double Score);
 
 /// <summary>
-/// An in-memory SQLite FTS5 index of the text files in one folder. On each use, the index compares modification times and sizes and reindexes changed files.
-/// Hidden files, links and files beyond the limits are skipped.
+/// An in-memory SQLite FTS5 index of the text files in one folder. Before each use, any file whose modification time or size has changed is indexed again.
+/// Hidden files, symbolic links and files that exceed the index's limits are skipped.
 /// </summary>
 internal sealed class DocumentIndex : IDisposable
 {

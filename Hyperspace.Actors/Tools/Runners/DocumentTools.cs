@@ -16,8 +16,8 @@ internal sealed class DocumentIndexCache(ToolFolders? allowedFolders = null, Beg
     private readonly ConcurrentDictionary<string, Lazy<DocumentIndex>> _indexes = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns the index of the folder that a tool configuration's "folder" setting names. If the setting is missing, uses the first folder that this peer's
-    /// agents may read.
+    /// Returns the document index for the folder in a tool's "folder" setting. If the setting is missing, uses the first folder that this peer's agents may
+    /// read.
     /// </summary>
     /// <exception cref="IOException">No folder is allowed, or the folder does not exist.</exception>
     public DocumentIndex GetIndex(JsonElement configuration)

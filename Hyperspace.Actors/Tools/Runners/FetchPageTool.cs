@@ -14,8 +14,9 @@ namespace Hyperspace.Actors.Tools.Runners;
 internal sealed record FetchedPage(Uri Url, ReadablePage Page);
 
 /// <summary>
-/// The built-in <c>fetch-page</c> tool. Fetches a page with GET and returns its readable text, title and links. The limits are 5 MiB and 5 redirects. Private
-/// addresses require <c>{"allowPrivate": true}</c>. Other built-in tools also use this type to fetch pages.
+/// The built-in <c>fetch-page</c> tool. Fetches a page with GET and returns the page's readable text, title and links. The tool reads at most 5 MiB and follows
+/// at most 5 redirects. Private network addresses are allowed only with the setting <c>{"allowPrivate": true}</c>. Other built-in tools also use this type to
+/// fetch pages.
 /// </summary>
 internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
 {
@@ -184,7 +185,8 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     }
 
     /// <summary>
-    /// Returns the charset declared in a meta tag in the first 1024 bytes, as browsers do. Returns null if the charset is missing or unusable.
+    /// Returns the charset that a meta tag declares. Like a browser, this method searches only the first 1024 bytes of the page. Returns null if the charset is
+    /// missing or unusable.
     /// </summary>
     private static string? DetectCharset(byte[] page)
     {

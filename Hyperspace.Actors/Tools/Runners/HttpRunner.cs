@@ -34,7 +34,9 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
 
     public string Type => "http";
 
-    /// <summary>Returns whether a tool's URL refers to the local machine and therefore resolves to a different server on each machine.</summary>
+    /// <summary>
+    /// Returns whether a tool's URL points to the local machine, as <c>localhost</c> does. Such a URL reaches a different server on each machine.
+    /// </summary>
     public static bool HasMachineLocalUrl(string configuration)
     {
         using var document = StrictJson.Parse(configuration);

@@ -7,7 +7,10 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>Runs the tools of one provider type. The cancellation token passed to a run is canceled at the deadline or when the caller disconnects.</summary>
+/// <summary>
+/// Runs the tools of one provider type, such as "http" or "mcp". A run is canceled through its cancellation token when the deadline passes or the caller
+/// disconnects.
+/// </summary>
 internal interface IToolRunner
 {
     /// <summary>The provider type, such as "builtin", "http" or "mcp".</summary>
@@ -45,8 +48,8 @@ internal interface IToolRunner
         RunAsync(definition, configuration, parameters, cancellationToken);
 
     /// <summary>
-    /// Runs a streaming tool and yields tokens as the consumer requests them. If the tool fails, the last token contains the error. A runner that cannot stream
-    /// yields its whole result as one token.
+    /// Runs a streaming tool and yields its output tokens as the consumer requests them. If the tool fails, the last token contains the error. A runner that
+    /// cannot stream yields the whole result as one token.
     /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     async IAsyncEnumerable<ToolToken> StreamAsync(
@@ -81,7 +84,9 @@ internal sealed class ToolRunners(IEnumerable<IToolRunner> runners)
 {
     private readonly Dictionary<string, IToolRunner> _runners = runners.ToDictionary(r => r.Type, StringComparer.Ordinal);
 
-    /// <summary>Validates a provider's type and configuration. Returns a refusal, or null if a tool can be registered with the provider.</summary>
+    /// <summary>
+    /// Validates the type and configuration that specify how to run a tool. Returns a refusal, or null if a tool can be registered with these settings.
+    /// </summary>
     public Refusal? Validate(ToolProvider provider)
     {
         if (!_runners.TryGetValue(provider.Type, out var runner))

@@ -10,8 +10,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// The built-in <c>memory-storage</c> tool. Each call lets a peer store more notes on this peer than the free quota allows. The price per call is set when the
-/// tool is registered. The configuration <c>{"megabytes": N, "days": N}</c> sets the size and duration of the extra quota (default: 100 megabytes for 30 days).
+/// The built-in <c>memory-storage</c> tool, which sells storage for notes. Each call grants another peer extra storage on this peer, beyond the free quota. The
+/// price per call is set when the tool is registered. The configuration <c>{"megabytes": N, "days": N}</c> sets the size and duration of the extra quota
+/// (default: 100 megabytes for 30 days).
 /// </summary>
 /// <param name="registry">The actor registry, used to find the memory actor.</param>
 /// <param name="time">The time provider.</param>

@@ -6,7 +6,7 @@ internal static class PassageSelector
     private const int MinParagraphLength = 80;
     private const int MaxPassageLength = 700;
 
-    /// <summary>Returns the best-matching paragraphs in document order, or an empty list if no word occurs.</summary>
+    /// <summary>Returns the best-matching paragraphs in document order, or an empty list if the document contains none of the query words.</summary>
     /// <param name="text">The document's text, with one paragraph per line.</param>
     /// <param name="words">The query words.</param>
     /// <param name="maxCount">The maximum number of paragraphs to return.</param>

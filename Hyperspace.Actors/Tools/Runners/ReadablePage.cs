@@ -86,7 +86,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         return new ReadablePage(CollapseWhitespace(document.Title ?? ""), NormalizeLines(text.ToString()), links);
     }
 
-    /// <summary>Detects the main article of a page whose HTML does not identify one. Returns null if no article is found.</summary>
+    /// <summary>Finds the main article of a page whose HTML does not mark it explicitly. Returns null if no article is found.</summary>
     private static IElement? ExtractArticle(IDocument document, string html, Uri address) =>
         document.All.Length <= MaxElementsForExtraction && new SmartReader.Reader(address.ToString(), html).GetArticle() is { IsReadable: true } article
             ? new HtmlParser().ParseDocument(article.Content).Body

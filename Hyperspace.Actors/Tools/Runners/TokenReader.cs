@@ -6,8 +6,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// Splits a streamed HTTP body into tokens, which are either lines or the data of server-sent events (WHATWG HTML, "Server-sent events"). Reads only as far as
-/// the next token, so a slow consumer applies backpressure to the endpoint.
+/// Splits a streamed HTTP body into tokens. Each token is either a line or the data of a server-sent event (WHATWG HTML, "Server-sent events"). The body is
+/// read one token at a time, so a slow consumer also slows down the sending server.
 /// </summary>
 /// <param name="body">The response body. The caller retains ownership.</param>
 /// <param name="isEventStream">Whether the body is an event stream.</param>
@@ -26,7 +26,7 @@ internal sealed class TokenReader(Stream body, bool isEventStream)
     private bool _ended;
     private long _bytesRead;
 
-    /// <summary>Reads the next token, or returns null at the end of the stream. An error token is always the last token.</summary>
+    /// <summary>Reads the next token, or returns null at the end of the stream. If a token reports an error, no further tokens follow.</summary>
     public async ValueTask<ToolToken?> ReadAsync(CancellationToken cancellationToken)
     {
         while (!_ended)

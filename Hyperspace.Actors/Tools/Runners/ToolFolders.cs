@@ -27,8 +27,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     };
 
     /// <summary>
-    /// Returns the folders that a tool may read. If the tool's configuration has a "folder" setting, the tool may read only that folder. Otherwise, a tool that
-    /// is available only to this peer's agents may read the folders allowed for those agents. Any other tool has no access.
+    /// Returns the folders that a tool may read. A tool with a "folder" setting may read only that folder. Without that setting, a tool that is reserved for
+    /// this peer's agents may read the same folders as those agents. All other tools may read no folders.
     /// </summary>
     public ToolFolders ForConfiguration(JsonElement configuration) =>
         configuration.GetStringOrNull("folder") is { } folder ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory)
@@ -39,8 +39,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     public const string LocalSetting = "local";
 
     /// <summary>
-    /// The name of the setting that marks a tool's calls as private because the tool reads local files. Other peers cannot see the input or output of a private
-    /// call.
+    /// The name of the setting that marks a tool's calls as private. It is used for tools that read local files. Other peers cannot see the input or output of
+    /// a private call.
     /// </summary>
     public const string PrivateSetting = "private";
 
@@ -76,10 +76,14 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
             : (existing.Full, null);
     }
 
-    /// <summary>Returns whether a path is inside an allowed folder, even if the path itself is blocked.</summary>
+    /// <summary>
+    /// Returns whether a path is inside a folder that tools may read. The result is true even if the path itself is blocked, as a hidden file is.
+    /// </summary>
     public bool Contains(string path) => folders.Any(folder => IsInside(folder, path));
 
-    /// <summary>Returns a path relative to the allowed folder that contains it, for use in results.</summary>
+    /// <summary>
+    /// Converts a full path to the relative path that is shown in tool results. The result is relative to the allowed folder that contains the file.
+    /// </summary>
     public string GetRelativeName(string path) =>
         folders.FirstOrDefault(folder => IsInside(folder, path)) is { } folder ? Path.GetRelativePath(folder, path).Replace('\\', '/') : path;
 

@@ -20,7 +20,10 @@ internal sealed class ToolRequestSigner(PeerIdentity identity, TimeProvider time
 {
     private const string Label = "hyperspace";
 
-    /// <summary>Adds the headers that describe the call and the signature headers to a request. Existing headers with the same names are replaced.</summary>
+    /// <summary>
+    /// Adds two sets of headers to an HTTP request: those that describe the tool call, and those that carry the signature. Existing headers with the same names
+    /// are replaced.
+    /// </summary>
     /// <param name="request">The request to sign, with its URL already set.</param>
     /// <param name="body">The request body.</param>
     /// <param name="tool">The tool's name.</param>

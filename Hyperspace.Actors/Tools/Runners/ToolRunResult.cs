@@ -26,7 +26,8 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     public string? TruncationNote { get; init; }
 
     /// <summary>
-    /// Creates a successful result. Parts that exceed the limits are omitted and listed in a note. If nothing remains, the result is a failure instead.
+    /// Creates a successful result. Parts of the output that exceed the limits are omitted and listed in a note. If all of the output has to be omitted,
+    /// returns a failed result instead.
     /// </summary>
     /// <param name="content">The result as text for a model or a person.</param>
     /// <param name="structured">The structured result as JSON text.</param>

@@ -6,7 +6,7 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// The built-in <c>web-research</c> tool. Searches the web, reads the top pages, and returns the passages that match the query with their sources. No API key
+/// The built-in <c>web-research</c> tool. Searches the web and reads the top pages. Returns the passages that match the query, each with its source. No API key
 /// is required.
 /// </summary>
 /// <param name="pages">The page fetcher. Private addresses are allowed only on the search server that the operator configured.</param>

@@ -21,7 +21,7 @@ public sealed record SaleRequest(
     /// <summary>The values of the <c>X-PAYMENT</c> header, which carries payments in x402 version 1.</summary>
     public IReadOnlyList<string> XPayment { get; init; } = [];
 
-    /// <summary>The query's names and values in their original order, or null if the tool's parameters are in the body.</summary>
+    /// <summary>The names and values in the URL's query string, in their original order. Null if the tool's parameters are in the request body.</summary>
     public IReadOnlyList<KeyValuePair<string, IReadOnlyList<string>>>? QueryParameters { get; init; }
 
     /// <summary>The values of the <c>Payment-Session</c> header, which names the channel that the client wants to pay from.</summary>
@@ -44,7 +44,8 @@ public sealed record SaleResponse(int Status, IReadOnlyList<(string Name, string
     public IAsyncEnumerable<string>? Stream { get; init; }
 
     /// <summary>
-    /// A handle that counts this response toward the size limit for responses still being sent. Dispose it after the body has been sent or sending has failed.
+    /// A handle that counts this response toward the limit on the total size of unsent responses. Dispose the handle after the body has been sent or sending
+    /// has failed.
     /// </summary>
     public IDisposable? ResponseLease { get; init; }
 }

@@ -18,7 +18,7 @@ internal static class SaleResponses
     private const string Json = "application/json";
     private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Creates a problem response for a failure unrelated to payment (RFC 9457, type about:blank).</summary>
+    /// <summary>Creates an HTTP problem details response (RFC 9457, type about:blank) for a failure that is unrelated to payment.</summary>
     public static SaleResponse Problem(int status, string title, string detail, TimeSpan? retryAfter = null, string? code = null)
     {
         var json = new JsonObject
@@ -55,7 +55,7 @@ internal static class SaleResponses
     public static SaleResponse PaymentRequired(PaymentProblem problem, IReadOnlyList<string> challenges) =>
         PaymentRequired(problem.Status, problem.ToJson(), Challenges(challenges));
 
-    /// <summary>Converts a refusal to a problem response with the matching status code and no payment challenge.</summary>
+    /// <summary>Converts a refusal to an HTTP problem details response with the matching status code. The response does not ask for payment.</summary>
     public static SaleResponse Refused(Refusal refusal) =>
         refusal.Code switch
         {
@@ -68,8 +68,8 @@ internal static class SaleResponses
         };
 
     /// <summary>
-    /// Serializes a result body. The body has the <c>tool.invoke</c> fields <c>{ok, content, structured, blocks, truncated, leftOut, error, durationMs}</c>,
-    /// plus <c>charged</c>. The same outcome always produces the same bytes.
+    /// Serializes a tool result as an HTTP response body. The body has the <c>tool.invoke</c> fields <c>{ok, content, structured, blocks, truncated, leftOut,
+    /// error, durationMs}</c>, plus <c>charged</c>. The same outcome always produces the same bytes.
     /// </summary>
     public static byte[] SerializeBody(ToolOutcome outcome) =>
         Bytes(
@@ -91,8 +91,8 @@ internal static class SaleResponses
     public static string ComputeHash(byte[] body) => Convert.ToHexStringLower(SHA256.HashData(body));
 
     /// <summary>
-    /// Creates the response for a paid result. The response includes the receipt header of the payment protocol that was used. The payer and the payee can both
-    /// find the payment on chain by its nonce.
+    /// Creates the HTTP response for a paid result. The response includes the receipt header of the payment protocol that was used. The payer and the payee can
+    /// both use the payment's nonce to find the payment on chain.
     /// </summary>
     public static SaleResponse Served(byte[] body, VerifiedCharge charge, string paymentId, DateTimeOffset now)
     {
@@ -113,8 +113,8 @@ internal static class SaleResponses
         new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, CreateRefundHeader(charge)], Json, body);
 
     /// <summary>
-    /// Creates the x402 header that confirms that a call was definitely refunded. The MPP payment protocol has no equivalent header, so clients that paid with
-    /// MPP also get this one.
+    /// Creates the x402 response header that confirms the refund of a failed call. The MPP payment protocol has no equivalent, so clients that paid with MPP
+    /// also receive the x402 header.
     /// </summary>
     public static (string, string) CreateRefundHeader(VerifiedCharge charge)
     {

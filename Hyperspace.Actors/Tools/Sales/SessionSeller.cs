@@ -19,8 +19,9 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Serves streaming tools to HTTP clients that pay per token with vouchers from an escrow channel. Tokens are sent as server-sent events. When the current
-/// voucher is used up, the stream pauses and asks for a new one. The stream resumes after the client posts the new voucher to the same URL.
+/// Serves streaming tools to HTTP clients that pay per token. Clients pay with vouchers on a payment channel that is funded by an on-chain escrow. Tokens are
+/// sent as server-sent events. When the current voucher is used up, the stream pauses and asks for a new one. The stream resumes after the client posts the new
+/// voucher to the same URL.
 /// </summary>
 internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier verifier, IReadOnlyActorRegistry registry, TimeProvider time)
 {
@@ -103,7 +104,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
         SaleResponses.PaymentRequired(problem, verifier.CreateChallenges(route));
 
     /// <summary>
-    /// Applies the action that the client's payment credential requests, such as a top-up. The channel is first opened from its on-chain state. Returns the
+    /// Performs the payment channel action that an HTTP client requested, such as a top-up. The channel is first loaded from the on-chain escrow. Returns the
     /// updated channel or a refusal.
     /// </summary>
     private async Task<Reply<IPayeeChannelReply>> ApplyAsync(SessionCredential credential)

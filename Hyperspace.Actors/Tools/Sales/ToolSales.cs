@@ -1,13 +1,15 @@
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>Sells this peer's priced tools to HTTP clients. Sales require <c>PeerOptions.Pay</c> and begin after the tool subsystem has started.</summary>
+/// <summary>
+/// Sells this peer's priced tools to HTTP clients. Tools are sold only if <c>PeerOptions.Pay</c> is set, and only after the tool subsystem has started.
+/// </summary>
 public sealed class ToolSales
 {
     private volatile ToolSeller? _seller;
 
     /// <summary>
-    /// Serves a request that includes a payment, or responds with the price if it has none. Cancellation only stops waiting for the response. A paid call
-    /// always runs to completion.
+    /// Serves an HTTP request that includes a payment. If the request has no payment, responds with the price. Canceling this method only stops the wait for
+    /// the response. A paid call always runs to completion.
     /// </summary>
     public Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken) =>
         _seller is { } seller

@@ -19,7 +19,8 @@ internal sealed partial class ToolSeller
     private static readonly TimeSpan PersistRetryDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Marks a failed call as refunded. If the payer has reached the refund limit, the call is charged instead, and an explanation is appended to its error.
+    /// Marks a failed call as refunded. If the payer has reached the refund limit, the call is charged instead, and an explanation is appended to the call's
+    /// error message.
     /// </summary>
     private async Task<ToolOutcome> RefundAsync(CallKey call, string fingerprint, ToolOutcome failed)
     {
@@ -47,8 +48,8 @@ internal sealed partial class ToolSeller
     }
 
     /// <summary>
-    /// Persists the outcome of a paid call, retrying long enough to outlast a journal outage. The retries matter because a payment is refunded if its call is
-    /// never recorded as served.
+    /// Persists the outcome of a paid call, and keeps retrying if the journal is temporarily unavailable. If the outcome were never persisted, the call would
+    /// count as not served and its payment would be refunded.
     /// </summary>
     private async Task PersistOutcomeAsync(IChargeMessage command)
     {

@@ -17,8 +17,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Serves priced tools over HTTP. The client makes one payment per call, using the MPP or x402 protocol. All checks that can refuse a request run before the
-/// payment is accepted. A paid call starts only after its payment is persisted. It runs once and always to completion.
+/// Serves priced tools over HTTP. The client makes one payment per call, using the MPP or x402 protocol. A payment is accepted only after the request has
+/// passed all checks. A paid call starts only after its payment is persisted. The call runs once and always to completion.
 /// </summary>
 internal sealed partial class ToolSeller(
     InboundToolCalls calls,

@@ -5,8 +5,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// Canonicalizes JSON schemas, so that equivalent schemas compare equal. Object properties are sorted, as are lists whose order has no meaning. This is needed
-/// because servers that store schemas in hash maps emit a different order after each restart.
+/// Canonicalizes JSON schemas, so that equivalent schemas compare equal. Object properties are sorted, as are lists whose order has no meaning. Sorting is
+/// needed because some servers emit the same schema in a different order after each restart.
 /// </summary>
 internal static class CanonicalSchema
 {

@@ -44,7 +44,9 @@ public sealed class JsonSchema
 
     internal IReadOnlyDictionary<string, Regex?> Patterns => _patterns;
 
-    /// <summary>One message for each unresolvable <c>$ref</c> and each unsupported pattern. These rules are not enforced.</summary>
+    /// <summary>
+    /// The schema rules that this validator cannot enforce. The list has one message for each unresolvable <c>$ref</c> and each unsupported pattern.
+    /// </summary>
     public IReadOnlyCollection<string> UnenforcedRules => _unenforced;
 
     /// <summary>Compiles a schema. Returns false and an error message if the schema is invalid or too large.</summary>

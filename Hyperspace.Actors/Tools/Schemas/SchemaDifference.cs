@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
-/// <summary>Describes the differences between two strings or schemas for a person who must approve the change.</summary>
+/// <summary>Describes the differences between two strings or two schemas, so that a person can review and approve the change.</summary>
 internal static class SchemaDifference
 {
     private const int MaxExcerptLength = 120;

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
-/// <summary>Validates the keywords that apply to objects and arrays.</summary>
+/// <summary>The part of the schema validator that checks objects and arrays.</summary>
 internal sealed partial class SchemaEvaluation
 {
     private void CheckObject(JsonElement node, JsonProperty keyword, JsonElement value, string path, List<SchemaError> errors)

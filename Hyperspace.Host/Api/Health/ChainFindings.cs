@@ -18,7 +18,7 @@ internal static class ChainFindings
         return [.. statuses.Select(status => FromStatus(status, address)).OfType<Finding>()];
     }
 
-    /// <summary>Returns the finding for a chain's status, or null if the chain has no problem.</summary>
+    /// <summary>Returns a diagnostic finding that describes the problem with a blockchain's status, or null if there is no problem.</summary>
     internal static Finding? FromStatus(ChainStatus status, string address) =>
         status switch
         {

@@ -85,8 +85,8 @@ internal static class DirectoryFindings
     }
 
     /// <summary>
-    /// Checks the databases that are part of a backup, and returns a finding for each corrupt one, starting with the journals. Call this method only while no
-    /// peer is using the directory.
+    /// Checks the integrity of the databases that a backup would include, starting with the journals. Returns a diagnostic finding for each corrupt database.
+    /// Call this method only while no peer is using the directory.
     /// </summary>
     public static IEnumerable<Finding> CheckJournals(string directory, StoreManifest stores) =>
         from file in stores.GetFiles(DataFileUses.Backup).Reverse()
@@ -103,7 +103,7 @@ internal static class DirectoryFindings
                     + "The peer then starts without that file's data."
         );
 
-    /// <summary>Returns whether the peer of a data directory stores its state in PostgreSQL.</summary>
+    /// <summary>Returns whether the peer that uses the given data directory stores its state in PostgreSQL.</summary>
     public static bool HasDatabase(string directory) => File.Exists(Path.Combine(directory, DatabaseOptions.MarkerFileName));
 
     private static string? CheckIntegrity(string path)

@@ -20,7 +20,10 @@ internal static class Findings
     public static Client.Api.Diagnosis ToDiagnosis(IReadOnlyList<string> @checked, IEnumerable<Finding?> findings) =>
         new(@checked, [.. findings.OfType<Finding>().OrderBy(finding => IsBroken(finding) ? 0 : 1)]);
 
-    /// <summary>Creates a failure finding from an error message. The first sentence becomes the problem and the rest becomes the remedy.</summary>
+    /// <summary>
+    /// Creates a diagnostic finding that reports a failure, based on an error message. The message's first sentence is used as the problem, and the rest is
+    /// used as the remedy.
+    /// </summary>
     /// <param name="component">The name of the check that failed.</param>
     /// <param name="message">The error message.</param>
     /// <param name="defaultRemedy">The remedy to use if the message has only one sentence.</param>

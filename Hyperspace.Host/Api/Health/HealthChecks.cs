@@ -19,7 +19,7 @@ internal static class HealthChecks
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LockTimeout = CheckTimeout / 2;
 
-    /// <summary>The actor keys of the components to probe, by display name.</summary>
+    /// <summary>The components whose health is checked. Maps each component's display name to the registry key of its actor.</summary>
     public static IReadOnlyDictionary<string, Type> Components { get; } =
         new Dictionary<string, Type>
         {
@@ -65,8 +65,8 @@ internal static class HealthChecks
         new(name, services => new DelegateCheck(stop => check(services, stop)), HealthStatus.Unhealthy, tags: null, CheckTimeout);
 
     /// <summary>
-    /// Creates a health check that probes a component's actor. The component is degraded if it reports a problem, and unhealthy if it refuses the probe because
-    /// of a journal failure. Any other response counts as healthy.
+    /// Creates a health check that sends a probe to a component's actor. The component is degraded if the actor reports a problem, and unhealthy if the actor
+    /// reports that its journal has failed. Any other response counts as healthy.
     /// </summary>
     private static HealthCheckRegistration CreateComponentCheck(string name, Type key, PeerOptions options) => CreateCheck(name, async (services, stop) =>
         {

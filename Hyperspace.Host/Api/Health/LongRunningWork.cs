@@ -21,7 +21,7 @@ internal static class LongRunningWork
                 )),
         ];
 
-    /// <summary>Formats long-running operations in the same way as the log.</summary>
+    /// <summary>Formats a list of long-running operations as text, in the same format that the log uses.</summary>
     public static string Format(IEnumerable<Dto.LongWork> operations) =>
         string.Join("; ", operations.Select(work => new WorkProgress(work.What, work.Done, work.Total, work.Said ?? "", TimeSpan.FromSeconds(work.Seconds))));
 }

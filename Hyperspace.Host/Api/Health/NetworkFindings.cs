@@ -37,7 +37,7 @@ internal static class NetworkFindings
         );
     }
 
-    /// <summary>Creates the finding for a bootstrap address whose last dial failed.</summary>
+    /// <summary>Creates a diagnostic finding for a bootstrap peer that could not be reached on the last attempt.</summary>
     /// <param name="address">The bootstrap address.</param>
     /// <param name="failure">The failure of the last dial.</param>
     /// <param name="isIsolated">Whether the peer has no other connections.</param>
@@ -112,8 +112,8 @@ internal static class NetworkFindings
     }
 
     /// <summary>
-    /// Returns a finding if other peers cannot dial this peer. Returns null if this peer is reachable or does not need to be reachable. Also returns null if
-    /// there are too few probe results to tell.
+    /// Returns a diagnostic finding if other peers cannot dial this peer. Returns null if this peer is reachable or does not need to be reachable. Also returns
+    /// null if too few reachability tests have completed to decide.
     /// </summary>
     /// <param name="options">The peer's configuration.</param>
     /// <param name="verdict">The reachability determined by other peers' probes.</param>

@@ -58,7 +58,7 @@ internal sealed class PeerDiagnosis(
         );
     }
 
-    /// <summary>Returns the finding for an MCP server, or null if the server has no problem.</summary>
+    /// <summary>Returns a diagnostic finding that describes an MCP server's problem, or null if the server has no problem.</summary>
     internal static Finding? ToFinding(McpServerStatus server) =>
         server switch
         {

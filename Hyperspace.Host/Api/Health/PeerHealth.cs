@@ -5,8 +5,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>
-/// Reports a peer's health by probing each component. Any local process may request the report without the API token. The report therefore contains no secrets
-/// and is cached for one second.
+/// Reports a peer's health by probing each component. Any local process may request the report without the API token, so the report contains no secrets. The
+/// report is also cached for one second, so that frequent requests cause little load.
 /// </summary>
 /// <param name="services">
 /// The provider of the <see cref="HealthCheckService"/>. That service needs the actors, so it must not be resolved before the peer has started.
@@ -45,7 +45,7 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
         return HasStarted;
     }
 
-    /// <summary>Returns true if every component is up in a report from <see cref="CheckAsync"/>. A degraded component counts as up.</summary>
+    /// <summary>Returns whether a report from <see cref="CheckAsync"/> shows that every component is up. A degraded component counts as up.</summary>
     public static bool IsUp(Client.Api.Health health) => health.Status is "ok" or "degraded";
 
     /// <summary>Returns the health of each component. The overall status is that of the least healthy component.</summary>

@@ -12,8 +12,8 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>
-/// Diagnoses a peer that is stopped or fails to start. To check the network, it starts a minimal libp2p host with a temporary key, dials the bootstrap peers
-/// and reads their clocks.
+/// Diagnoses a peer that is stopped or fails to start. To check the network, this class starts a minimal libp2p host with a temporary key. The host dials the
+/// bootstrap peers and asks them for the time, to detect clock skew.
 /// </summary>
 /// <param name="dataDirectory">The peer's data directory.</param>
 /// <param name="stores">The manifest that declares the keys and databases to check.</param>
@@ -113,7 +113,8 @@ internal sealed class StoppedPeerDiagnosis(
     }
 
     /// <summary>
-    /// Returns text that quotes the last line of the background peer's log, for appending to a message. Returns an empty string if that line is not an error.
+    /// If the last line of the background peer's log is an error, returns text that quotes the line and can be appended to a message. Otherwise, returns an
+    /// empty string.
     /// </summary>
     private string DescribeLastLogError()
     {

@@ -13,13 +13,14 @@ internal static class ApiLimits
     public const int MaxSubscriptions = 256;
 
     /// <summary>
-    /// The maximum number of concurrent calls per WebSocket, including calls whose responses have not been sent yet. Further requests are not read until a slot
-    /// is free.
+    /// The maximum number of concurrent calls per WebSocket. A call counts until its response has been sent. At the limit, no further requests are read until a
+    /// call finishes.
     /// </summary>
     public const int MaxConcurrentCalls = 64;
 
     /// <summary>
-    /// The maximum number of outgoing messages queued for a slow client. When the queue is full, notifications are dropped and responses wait.
+    /// The maximum number of outgoing messages queued for a slow client. When the queue is full, notifications are dropped, while responses wait for space in
+    /// the queue.
     /// </summary>
     public const int MaxQueuedMessages = 1024;
 

@@ -5,14 +5,14 @@ using Hyperspace.Client;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>The local API's bearer token, stored in a file that only its owner can read.</summary>
+/// <summary>The local API's bearer token. The token is stored in a file that only the file's owner can read.</summary>
 internal sealed class ApiToken
 {
     private readonly byte[] _hash;
 
     private ApiToken(string token) => _hash = Hash(token);
 
-    /// <summary>Lists the token file as one of the files in the data directory.</summary>
+    /// <summary>Declares the API token file as one of the files that the peer keeps in its data directory.</summary>
     public static StoreManifest Manifest =>
         new(new DataFile(PeerLocation.TokenFileName, DataFileUses.Export) { EnsureCreated = directory => LoadOrCreate(directory) });
 

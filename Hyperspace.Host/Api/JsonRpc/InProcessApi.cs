@@ -6,7 +6,10 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>A local API client for code that runs in the peer's process. It uses the same methods and validation without a socket.</summary>
+/// <summary>
+/// A client of the local API for code that runs in the peer's own process. Calls go through the same methods and validation as network calls, but need no
+/// socket.
+/// </summary>
 internal sealed class InProcessApi(JsonRpcDispatcher dispatcher) : IHyperspaceApi
 {
     private static readonly JsonSerializerOptions RequestJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };

@@ -12,8 +12,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
-/// Dispatches JSON-RPC 2.0 messages (jsonrpc.org/specification): single calls, notifications and batches with named parameters. The dispatcher is independent
-/// of transport, authentication and method behavior.
+/// Dispatches JSON-RPC 2.0 messages (jsonrpc.org/specification): single calls, notifications and batches. Parameters must be passed by name. The dispatcher
+/// does not handle transport or authentication, and does not implement any methods itself.
 /// </summary>
 internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, ILogger<JsonRpcDispatcher> logger)
 {
@@ -122,7 +122,9 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         }
     }
 
-    /// <summary>Names the request's span after the JSON-RPC method, because all calls share the same URL.</summary>
+    /// <summary>
+    /// Sets the name of the request's tracing span to the JSON-RPC method name. The URL would be a useless name, because all calls share the same URL.
+    /// </summary>
     private static void SetSpanName(TraceActivity? request, string method)
     {
         if (request is { IsAllDataRequested: true, Source.Name: RequestTraces.Name })
@@ -133,8 +135,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     /// <summary>
-    /// Continues the trace that a call specifies in its <c>_meta</c> parameter, as in MCP. The <c>traceparent</c> HTTP header is not enough, because one
-    /// WebSocket can stay open for days and carry calls from many traces.
+    /// Continues the distributed trace that a call specifies in its <c>_meta</c> parameter, following the MCP convention. The <c>traceparent</c> HTTP header is
+    /// not enough, because one WebSocket can stay open for days and carry calls from many traces.
     /// </summary>
     private static TraceActivity? ContinueTrace(JsonElement parameters, string method)
     {

@@ -6,11 +6,11 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// <summary>
 /// Streams the response to a POST as newline-delimited JSON, for clients without a WebSocket. Notifications are sent as they occur, followed by the reply. If
 /// the call subscribed to topics, the response stays open for as long as those subscriptions last. If the client reads too slowly, notifications can be
-/// dropped, but the reply never is.
+/// dropped. The reply is never dropped.
 /// </summary>
 internal sealed class NdjsonResponse(HttpContext context, CancellationToken stopping) : INotificationSink
 {
-    /// <summary>The media type that a client must accept to get a streamed response.</summary>
+    /// <summary>The media type that a client must list in its <c>Accept</c> header to get a streamed response.</summary>
     public const string ContentType = "application/x-ndjson";
 
     private readonly Channel<byte[]> _lines = Channel.CreateBounded<byte[]>(new BoundedChannelOptions(ApiLimits.MaxQueuedMessages) { SingleReader = true });

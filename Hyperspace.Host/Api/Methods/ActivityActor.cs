@@ -157,7 +157,7 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
 
     private static bool IsCall(Dto.PeerEvent evt) => evt.Kind is "sale" or "call";
 
-    /// <summary>Requests the latest events and optionally subscribes a client to later events.</summary>
+    /// <summary>A message that requests the peer's latest events and optionally subscribes a client to later events.</summary>
     /// <param name="Client">The client to notify, or null to get the latest events without subscribing.</param>
     public sealed record Watch(INotificationSink? Client);
 

@@ -9,7 +9,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Collects all methods of the local API, including <c>rpc.discover</c>, which lists them.</summary>
+/// <summary>Collects all methods of the local API. One of them is <c>rpc.discover</c>, which lists the available methods.</summary>
 internal static class ApiMethods
 {
     public static IReadOnlyList<ApiMethod> All(IServiceProvider services)

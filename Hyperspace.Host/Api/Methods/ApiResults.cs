@@ -107,7 +107,7 @@ internal static class ApiResults
     public static Dto.Receipt? From(PaymentReceipt? receipt) =>
         receipt is null ? null : new(receipt.ChannelId.Value, receipt.RequestId, receipt.Accepted.ToDecimal(), receipt.Spent.ToDecimal());
 
-    /// <summary>Converts a run to its API record. A run that was never recorded has no id.</summary>
+    /// <summary>Converts a run to its API representation. The id in the result is null if the run has not been recorded.</summary>
     public static Dto.Run From(TrajectoryView run) =>
         new(
             run.TaskType,
@@ -185,7 +185,8 @@ internal static class ApiResults
         new(budget.Max.ToDecimal(), budget.Spent.ToDecimal(), budget.Reserved.ToDecimal(), budget.Remaining.ToDecimal(), budget.Max.Currency.Code);
 
     /// <summary>
-    /// Returns whether a string starts and ends like JSON. Checking first avoids a parser exception, which takes longer than building the rest of the reply.
+    /// Returns whether a string's first and last characters suggest that it is JSON. This check avoids a parser exception for plain text. Throwing that
+    /// exception would take longer than building the whole reply.
     /// </summary>
     public static bool LooksLikeJson(ReadOnlySpan<char> text) =>
         text.Trim() switch

@@ -7,7 +7,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// The notes from distributed memory that <c>learning.context</c> returns with the playbook and example runs. All three share one token budget.
+/// The notes from distributed memory that <c>learning.context</c> returns. The notes share one token budget with the playbook and the example runs in the same
+/// response.
 /// </summary>
 /// <param name="Notes">The notes, most relevant first.</param>
 /// <param name="Tokens">The total number of tokens in the notes.</param>

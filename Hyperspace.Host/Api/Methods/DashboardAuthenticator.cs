@@ -14,8 +14,8 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed record DashboardSession(string Cookie, string PageKey, DateTimeOffset ExpiresAt);
 
 /// <summary>
-/// Authenticates browsers for the dashboard. A browser exchanges a short-lived, single-use login code for a session that lasts several hours. Sessions are
-/// signed rather than stored, so they become invalid when the signing key changes. This type is thread-safe.
+/// Authenticates browsers for the dashboard. A browser exchanges a short-lived, single-use login code for a session that lasts several hours. Sessions are not
+/// stored. Instead, each session's cookie is signed, so all sessions become invalid when the signing key changes. This type is thread-safe.
 /// </summary>
 /// <param name="secret">The key that signs sessions.</param>
 /// <param name="time">The clock.</param>
@@ -72,8 +72,8 @@ internal sealed class DashboardAuthenticator(byte[] secret, TimeProvider time, F
             : null;
 
     /// <summary>
-    /// Returns whether a cookie holds an unexpired session and the page key matches that session. The page key is a second credential that only the dashboard
-    /// page knows.
+    /// Returns whether a cookie holds an unexpired dashboard session and the given page key belongs to that session. The page key is a second credential, in
+    /// addition to the cookie, that only the dashboard page knows.
     /// </summary>
     public bool IsValidPageKey(string? cookie, string pageKey) =>
         GetExpiry(cookie) is not null && AreEqual(Sign("page", GetVerifiedSessionName(cookie)!), pageKey);

@@ -8,7 +8,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Implements the <c>micropayments.fetch</c> and <c>bridge.settleMPP</c> API methods. The second method completes a fetch whose payment was deferred.
+/// Implements the <c>micropayments.fetch</c> and <c>bridge.settleMPP</c> API methods. A client can use <c>bridge.settleMPP</c> to pay for and resend an HTTP
+/// request that an earlier fetch left unpaid.
 /// </summary>
 internal static class FetchMethods
 {

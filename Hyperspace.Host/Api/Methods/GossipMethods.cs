@@ -68,7 +68,9 @@ internal static class GossipMethods
         }
     }
 
-    /// <summary>A handle that stops the relay actor when it is disposed or the client disconnects.</summary>
+    /// <summary>
+    /// A handle to the actor that forwards gossip messages to a client. The actor stops when this handle is disposed or the client disconnects.
+    /// </summary>
     private sealed class Relay(IActorRef actor, CancellationToken closed) : IDisposable
     {
         private readonly CancellationTokenRegistration _registration = closed.UnsafeRegister(_ => actor.Tell(PoisonPill.Instance), null);
@@ -80,7 +82,7 @@ internal static class GossipMethods
         }
     }
 
-    /// <summary>Forwards a topic's messages to one client as notifications. The gossip actor watches this actor for termination.</summary>
+    /// <summary>Forwards a topic's messages to one client as notifications. The subscription to the topic ends automatically when this actor stops.</summary>
     private sealed class GossipRelayActor : HandlerActor
     {
         public GossipRelayActor(IActorRef gossip, string topic, INotificationSink client, TaskCompletionSource subscribed)

@@ -140,7 +140,8 @@ internal static class LearningMethods
         ];
 
     /// <summary>
-    /// Lists the task types that this peer or its connected peers follow. Each task type has a gossip topic, so the list is derived from topic subscriptions.
+    /// Lists the task types that this peer or its connected peers subscribe to. Each task type has its own gossip topic, so the list is derived from the peers'
+    /// topic subscriptions.
     /// </summary>
     private static IReadOnlyList<Dto.KnownTaskType> ListTaskTypes(Dto.LearningTaskTypes request, IPubSub gossip)
     {

@@ -146,8 +146,8 @@ internal static class LedgerMethods
         : throw JsonRpcException.BadParams("'after' must be the 'next' cursor from a previous response.");
 
     /// <summary>
-    /// Converts a ledger amount to an exact decimal. If the amount is in wei or is too large for a decimal, returns it as a string instead. The string holds
-    /// the whole number of wei or micro-units.
+    /// Converts a ledger amount to an exact decimal number for the API. An amount that is in wei or is too large for a decimal is returned as a string instead.
+    /// The string contains the amount as an integer count of wei or micro-units.
     /// </summary>
     private static Dto.ExactNumber ToApi(LedgerAmount amount) =>
         amount.Currency == "WEI" || amount.Units.Length > MaxDigits

@@ -123,7 +123,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
     }
 
     /// <summary>
-    /// Raises a channel's deposit to the given total. The deposit is not raised if a new channel has replaced this one since the caller read its state.
+    /// Raises a channel's deposit to the given total. The deposit is not raised if the channel has been replaced by a new one in the meantime.
     /// </summary>
     private async Task<Dto.Channel> RaiseDepositAsync(PayerChannelView current, ulong depositMicro, CancellationToken cancellationToken)
     {
@@ -153,7 +153,9 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         );
     }
 
-    /// <summary>Finds the outgoing channel with the given id, and returns its currency and the key that addresses its actor.</summary>
+    /// <summary>
+    /// Finds the outgoing channel with the given id. Returns the channel's currency and the key that is used to send messages to the channel's actor.
+    /// </summary>
     private async Task<(ChannelKey Key, Currency Currency)> ResolveChannelKeyAsync(string channelId, CancellationToken cancellationToken)
     {
         if (_keyCache.TryGetValue(channelId, out var cached))

@@ -9,8 +9,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Provides a summary of the connected peers for clients that poll frequently. Each request pings only a limited number of peers in the background, so its cost
-/// does not grow with the number of peers. The peers with the oldest latency measurements are pinged first.
+/// Provides a summary of the connected peers for clients that poll frequently. Each request pings only a limited number of peers in the background, so network
+/// traffic does not grow with the number of peers. The peers with the oldest latency measurements are pinged first.
 /// </summary>
 internal sealed class NeighborMonitor(ISwitch network, PingService ping, PeerActors actors, TimeProvider time)
 {

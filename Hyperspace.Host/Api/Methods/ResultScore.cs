@@ -13,8 +13,8 @@ internal static class ResultScore
     public const double Neutral = 0.5;
 
     /// <summary>
-    /// Computes the score of a tool's result. If the result is successful and has its own <c>score</c> property, returns that value. Otherwise returns 0 if the
-    /// tool failed or found nothing, <see cref="Neutral"/> if it returned no output, and 1 in all other cases.
+    /// Computes the score of a tool's result. A failed result scores 0. If a successful result has its own <c>score</c> property, that value is used.
+    /// Otherwise, the score is 0 if the tool found nothing, and <see cref="Neutral"/> if the tool returned no output. All other results score 1.
     /// </summary>
     /// <param name="ok">Whether the tool call succeeded.</param>
     /// <param name="content">The tool's text output.</param>
@@ -64,9 +64,9 @@ internal static class ResultScore
     }
 
     /// <summary>
-    /// Detects results in which a tool found nothing. In such a result, every collection is empty. The remaining values can only be flags, a status, echoed
-    /// parameters, or counts of which at least one is 0. For example, <c>{"results":[]}</c> and <c>{"query":"x","total":0,"page":1,"hits":[]}</c> are empty,
-    /// but <c>{"text":"…","links":[]}</c> is not.
+    /// Detects JSON results in which a tool found nothing. In such a result, every collection is empty. All other values must be flags, a status, copies of the
+    /// call's parameters, or counts. If there are counts, at least one must be 0. For example, <c>{"results":[]}</c> and
+    /// <c>{"query":"x","total":0,"page":1,"hits":[]}</c> are empty, but <c>{"text":"…","links":[]}</c> is not.
     /// </summary>
     private sealed class EmptyResultDetector(JsonDocument? parameters)
     {

@@ -54,7 +54,9 @@ internal static class TaskWorkers
         return new Dto.ServedTaskType(request.TaskType, (await served.Task).ToolId.Value);
     }
 
-    /// <summary>A handle that stops the worker's relay actor when it is disposed or the client disconnects.</summary>
+    /// <summary>
+    /// A handle to the actor that forwards tasks to a worker's connection. The actor stops when this handle is disposed or the worker disconnects.
+    /// </summary>
     private sealed class Relay(IActorRef actor, CancellationToken closed) : IDisposable
     {
         private readonly CancellationTokenRegistration _registration = closed.UnsafeRegister(_ => actor.Tell(PoisonPill.Instance), null);

@@ -29,7 +29,8 @@ internal static partial class BackgroundPeer
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Starts a background peer and waits until its API is ready. Returns false if another peer is running, starting or stopping in the data directory.
+    /// Starts a background peer and waits until its API is ready. Returns false if the data directory is in use by another peer process, including one that is
+    /// starting or stopping.
     /// </summary>
     /// <param name="dataDirectory">The data directory.</param>
     /// <param name="arguments">Additional arguments for the <c>start</c> command.</param>
@@ -39,8 +40,8 @@ internal static partial class BackgroundPeer
         StartAsync(dataDirectory, arguments, [], cancellationToken);
 
     /// <summary>
-    /// Starts a background peer with the options saved from its last start. If a default port is in use, the peer uses a free port until it stops. Clients read
-    /// that port from the data directory.
+    /// Starts a background peer with the options saved from its last start. If a default port is in use, the peer uses a free port instead, for this start
+    /// only. Clients find the actual port in the data directory.
     /// </summary>
     /// <inheritdoc cref="StartAsync(string, IEnumerable{string}, CancellationToken)"/>
     public static Task<bool> StartWithSavedOptionsAsync(string dataDirectory, CancellationToken cancellationToken)
@@ -53,7 +54,9 @@ internal static partial class BackgroundPeer
         return StartAsync(dataDirectory, ReadSavedOptions(dataDirectory), GetPortOverrides(Configured, IsPortFree), cancellationToken);
     }
 
-    /// <summary>Returns the options that the data directory's peer was last started with, or an empty list if it was never started.</summary>
+    /// <summary>
+    /// Returns the options with which a peer was last started in the given data directory, or an empty list if no peer was ever started there.
+    /// </summary>
     public static IReadOnlyList<string> ReadSavedOptions(string dataDirectory)
     {
         var file = Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName);
@@ -61,8 +64,8 @@ internal static partial class BackgroundPeer
     }
 
     /// <summary>
-    /// Returns environment variables that make the peer use a free port wherever a default port is occupied. Command-line options are not used for this,
-    /// because they are saved and would also apply to every later start.
+    /// Returns environment variables that make the peer use a free port in place of each default port that is already in use. Command-line options would not
+    /// work for this purpose, because they are saved and would also apply to every later start.
     /// </summary>
     /// <param name="variable">
     /// Returns a variable's value from the environment or the configuration file. Variables that are already set are not overridden.

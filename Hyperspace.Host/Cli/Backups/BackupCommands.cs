@@ -9,7 +9,10 @@ namespace Hyperspace.Host.Cli.Backups;
 /// <summary>The <c>hyperspace backup</c> and <c>hyperspace restore</c> commands.</summary>
 internal static class BackupCommands
 {
-    /// <summary>The file name that selects standard output or standard input, for example to pipe the archive through an encryption tool.</summary>
+    /// <summary>
+    /// The special file name that stands for standard output or standard input. It lets the user pipe the archive through another program, such as an
+    /// encryption tool.
+    /// </summary>
     private const string Pipe = "-";
 
     private const long Megabyte = 1_000_000;

@@ -8,7 +8,8 @@ using Hyperspace.Host.Endpoints.Remoting;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
-/// The <c>hyperspace akka</c> command, which controls which actor systems may call the peer over Akka.Remote. A running peer applies changes immediately.
+/// The <c>hyperspace akka</c> command, which controls which actor systems may call the peer over Akka.Remote. Changes take effect immediately, even while the
+/// peer is running.
 /// </summary>
 internal static class AkkaCommand
 {

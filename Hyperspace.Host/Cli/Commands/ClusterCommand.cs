@@ -151,7 +151,8 @@ internal static class ClusterCommand
     }
 
     /// <summary>
-    /// Returns a process's state as a table label and as a JSON value. The two differ because scripts depend on the JSON values, which therefore cannot change.
+    /// Returns a process's state in two forms: a label for tables and a value for JSON output. The JSON values differ from the labels because existing scripts
+    /// depend on those values.
     /// </summary>
     private static (string Label, string Json) GetState(ProcessInfo member) =>
         member.IsUnresponsive ? ("unresponsive", "silent")

@@ -4,8 +4,9 @@ using Hyperspace.Host.Cli.Common;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
-/// The <c>hyperspace completion SHELL</c> command, which prints a shell completion script from the Completion folder. The script asks this program for
-/// suggestions through the parser's <c>[suggest:POSITION]</c> directive. It therefore needs no update when commands or options change.
+/// The <c>hyperspace completion SHELL</c> command, which prints a shell completion script from the Completion folder. The script gets its suggestions by
+/// running this program with the command-line parser's <c>[suggest:POSITION]</c> directive. The script therefore needs no update when commands or options
+/// change.
 /// </summary>
 internal static class CompletionCommand
 {

@@ -106,8 +106,8 @@ internal static class DoctorCommand
     }
 
     /// <summary>
-    /// Returns the <c>start</c> options to diagnose. Uses the current command line if it has any such options, and otherwise the options of the peer's last
-    /// start.
+    /// Returns the <c>start</c> options that the diagnosis should assume. If the user passed any such options to this command, those are used. Otherwise, the
+    /// options of the peer's last start are used.
     /// </summary>
     private static ParseResult GetEffectiveStartOptions(ParseResult parsed, StartOptions options, string data) =>
         options.All.Any(option => parsed.GetResult(option) is { Implicit: false })

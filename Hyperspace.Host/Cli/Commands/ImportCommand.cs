@@ -156,7 +156,7 @@ internal static partial class ImportCommand
         return new FoundRuns([.. runs.Values.OrderByDescending(run => run.At).Take(limit)], read, skipped, alreadyImported);
     }
 
-    /// <summary>Previews the data that would be shared for a run. Prints the error and returns null if the peer rejects the run.</summary>
+    /// <summary>Previews the data that would be shared for a run. If the peer rejects the run, prints the error and returns null.</summary>
     private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, TranscriptRun run, string? taskType, CancellationToken cancellationToken)
     {
         var parameters = TranscriptRunConverter.ToRecordParameters(

@@ -13,7 +13,7 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <param name="AlreadyImported">The number of runs that an earlier import already recorded.</param>
 internal sealed record FoundRuns(IReadOnlyList<TranscriptRun> Runs, int Files, int SkippedLines, int AlreadyImported);
 
-/// <summary>A run from a transcript, in the form in which it would be shared.</summary>
+/// <summary>A run extracted from an agent's transcript, exactly as it would be shared with other peers.</summary>
 /// <param name="Id">The run's ID, as derived from the transcript.</param>
 /// <param name="Parameters">The parameters of the API call that records the run.</param>
 /// <param name="Preview">The result of <c>selfImproving.preview</c>.</param>

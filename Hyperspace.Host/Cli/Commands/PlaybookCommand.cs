@@ -4,7 +4,10 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace playbook</c> command, which prints a task type's playbook in the ACE format (arXiv:2510.04618).</summary>
+/// <summary>
+/// The <c>hyperspace playbook</c> command, which prints a task type's playbook. The output uses the format of the Agentic Context Engineering (ACE) paper,
+/// arXiv:2510.04618.
+/// </summary>
 internal static class PlaybookCommand
 {
     private static readonly string[] SectionOrder = ["tools", "providers", "parameters", "pitfalls", "strategies", "insights"];

@@ -84,8 +84,8 @@ internal static class ServeCommand
     }
 
     /// <summary>
-    /// Runs the external program for each task, and reconnects when the peer restarts. A program that is running continues during the restart, and its result
-    /// is submitted when the peer is back.
+    /// Runs the external program for each task, and reconnects when the peer restarts. A restart does not interrupt a running program. The program's result is
+    /// submitted once the peer is available again.
     /// </summary>
     private sealed class Server(string data, JsonObject terms, string[] program)
     {
@@ -110,8 +110,8 @@ internal static class ServeCommand
         }
 
         /// <summary>
-        /// Returns whether an exception means that the peer is temporarily unavailable. Returns false for an exception with an error code, because such an
-        /// error is a response from the peer.
+        /// Returns whether an exception means that the peer is temporarily unavailable. Returns false if the exception has an error code, because an error code
+        /// shows that the peer responded.
         /// </summary>
         private static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
 

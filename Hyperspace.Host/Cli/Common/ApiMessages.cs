@@ -6,7 +6,9 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Rewrites the peer's messages for the command line: API methods become commands, and JSON parameters become options.</summary>
+/// <summary>
+/// Rewrites the peer's messages for command-line users. API method names are replaced with CLI commands, and JSON parameter names with CLI options.
+/// </summary>
 internal static partial class ApiMessages
 {
     /// <summary>Maps API method names to the equivalent CLI commands, for the methods that can appear in a message.</summary>
@@ -56,8 +58,8 @@ internal static partial class ApiMessages
     }
 
     /// <summary>
-    /// Replaces API method and parameter names in a message with the matching commands and options. Names that the user typed are left unchanged, because a
-    /// tool can have the same name as a method, such as <c>memory.list</c>.
+    /// Replaces API method and parameter names in a message with the matching commands and options. Names that the user typed are left unchanged. For example,
+    /// the user may have typed <c>memory.list</c> as the name of a tool, although it is also an API method.
     /// </summary>
     public static string Translate(ParseResult parsed, string message)
     {

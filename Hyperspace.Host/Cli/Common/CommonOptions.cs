@@ -8,7 +8,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>
-/// The options that all commands share, and helpers that attach command handlers. Exit codes are 0 for success, 1 for a failure and 2 for a usage error.
+/// The options that all commands share, and helper methods that set a command's handler. Exit codes are 0 for success, 1 for a failure and 2 for a usage error.
 /// </summary>
 internal static class CommonOptions
 {

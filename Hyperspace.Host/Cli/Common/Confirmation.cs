@@ -7,7 +7,7 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Asks for confirmation before a command irreversibly deletes data in bulk.</summary>
 internal static class Confirmation
 {
-    /// <summary>Adds <c>--yes</c> to a command, and runs the command's existing handler only after confirmation.</summary>
+    /// <summary>Adds a confirmation prompt before a command's existing handler runs. Also adds the <c>--yes</c> option, which skips the prompt.</summary>
     /// <param name="command">A command that already has a handler.</param>
     /// <param name="describeData">A function that names the data to be deleted, or returns null if the command line needs no confirmation.</param>
     public static Command WithDeleteConfirmation(this Command command, Func<ParseResult, string?> describeData)

@@ -5,12 +5,12 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>
-/// Rejects arguments that look like options, because the parser treats an unknown option as an argument. Without this check, a typo such as <c>--dryrun</c>
-/// could be added to a playbook as a lesson. Everything after <c>--</c> is accepted as an argument.
+/// Reports misspelled options, which the parser would otherwise accept as ordinary arguments. Without this check, a typo such as <c>--dryrun</c> could be added
+/// to a playbook as a lesson. Everything after <c>--</c> is accepted as an argument.
 /// </summary>
 internal static partial class MisspelledOptions
 {
-    /// <summary>Adds the validator to the arguments of a command and all its subcommands.</summary>
+    /// <summary>Adds the check for misspelled options to the arguments of a command and all its subcommands.</summary>
     public static void AddValidators(Command command)
     {
         foreach (var argument in command.Arguments)

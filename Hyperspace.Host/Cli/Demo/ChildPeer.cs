@@ -27,7 +27,7 @@ internal sealed record ChildPeerOptions(
     /// <summary>The path of another build's <c>hyperspace.dll</c>, or null to run this build.</summary>
     public string? Program { get; init; }
 
-    /// <summary>The child's working directory, or null to inherit this process's.</summary>
+    /// <summary>The child's working directory, or null to use the working directory of this process.</summary>
     public string? WorkingDirectory { get; init; }
 
     /// <summary>Environment variables to set in addition to those inherited from this process.</summary>
@@ -38,7 +38,7 @@ internal sealed record ChildPeerOptions(
     /// </summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whether the peer's local tools are enabled. Without them, the peer discovers only tools that other peers offer.</summary>
+    /// <summary>Whether the peer's built-in tools are enabled. Without them, the peer discovers only tools that other peers offer.</summary>
     public bool HasLocalTools { get; init; }
 }
 

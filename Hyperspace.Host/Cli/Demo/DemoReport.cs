@@ -6,7 +6,7 @@ namespace Hyperspace.Host.Cli.Demo;
 /// <summary>A completed step of the demo, with its duration.</summary>
 internal sealed record DemoStep(string Phase, string Text, double Milliseconds);
 
-/// <summary>The amounts that one peer paid and received, according to its sessions and its channels.</summary>
+/// <summary>The amounts of money that one demo peer paid and received, as recorded by its sessions and its payment channels.</summary>
 internal sealed record DemoMoney(string Peer, decimal SpentBySessions, decimal PaidOverChannels, decimal Received);
 
 /// <summary>The numbers of gossip messages that one peer published and received.</summary>

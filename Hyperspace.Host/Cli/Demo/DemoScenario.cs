@@ -8,8 +8,8 @@ namespace Hyperspace.Host.Cli.Demo;
 
 /// <summary>
 /// Runs the demo on three real peers, named A, B and C. Peer B sells a tool that searches the project's docs. Peer C first fails to answer some questions on
-/// its own. Peer A then experiments with the tool, pays for its calls and records its runs, which reach C by gossip. Finally, C answers its earlier questions
-/// and new ones with a single call each. Every step verifies its result and throws <see cref="CommandException"/> on failure.
+/// its own. Peer A then experiments with the tool, pays for the calls and records its runs. Those runs reach C by gossip. Finally, C answers both the earlier
+/// questions and new ones, with a single call each. Every step verifies its result and throws <see cref="CommandException"/> on failure.
 /// </summary>
 internal sealed class DemoScenario(string directory, string documents, Action<DemoStep> onStep)
 {

@@ -7,13 +7,13 @@ namespace Hyperspace.Host.Cli.Demo;
 /// <param name="Answer">A string that a correct answer contains.</param>
 internal sealed record Question(string Text, string Answer);
 
-/// <summary>One attempt to answer a question, consisting of one session, one tool call and one recorded trajectory.</summary>
+/// <summary>One attempt to answer a question, consisting of one session, one tool call and one recorded run.</summary>
 internal sealed record Attempt(Question Question, bool Solved, string Parameters, bool FromExperience, decimal Spent, double InvokeMs, string TrajectoryId);
 
 /// <summary>
-/// A demo agent that follows fixed rules and uses no model, so that any improvement comes from the network alone. The agent asks its peer for example runs and
-/// imitates a successful one if possible. Otherwise it calls the best discovered tool with default parameters, and retries with the other values that the
-/// tool's schema allows.
+/// A demo agent that follows fixed rules instead of using a language model. Any improvement in its results therefore comes from what other peers have shared.
+/// The agent asks its peer for example runs and imitates a successful one if possible. Otherwise it calls the best discovered tool with default parameters, and
+/// retries with the other values that the tool's schema allows.
 /// </summary>
 internal sealed class DocsAgent(ChildPeer peer)
 {
@@ -119,8 +119,8 @@ internal sealed class DocsAgent(ChildPeer peer)
     }
 
     /// <summary>
-    /// Generates sets of parameters to try, based on the tool's schema. The first set uses the question as the value of every required parameter. Each further
-    /// set also gives one optional enum parameter a non-default value.
+    /// Generates sets of parameters to try, based on the tool's schema. The first set uses the question as the value of every required parameter. Each later
+    /// set also includes one optional enum parameter, with a value other than its default.
     /// </summary>
     private static IEnumerable<JsonObject> FromSchema(Question question, JsonNode tool)
     {

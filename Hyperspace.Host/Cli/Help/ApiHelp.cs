@@ -6,7 +6,7 @@ namespace Hyperspace.Host.Cli.Help;
 /// <summary>Builds the help text of a CLI option or argument from the documentation of the matching API parameter.</summary>
 internal static class ApiHelp
 {
-    /// <summary>Returns the description of a request's member, with its range and default value.</summary>
+    /// <summary>Returns the help text for a parameter of an API request: its description, range and default value.</summary>
     public static string For<TRequest>(string name)
     {
         var member = ApiRecord.For(typeof(TRequest)).Members.Single(m => m.Name.Equals(name, StringComparison.OrdinalIgnoreCase));

@@ -3,7 +3,7 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Help;
 
-/// <summary>The examples in each command's help, in POSIX shell syntax and without the program name.</summary>
+/// <summary>The examples shown in each command's help. They use POSIX shell syntax and omit the program name.</summary>
 internal static class CommandExamples
 {
     private static readonly string[] GettingStarted = ["demo", "start --detach", "discover 'search the documentation'"];

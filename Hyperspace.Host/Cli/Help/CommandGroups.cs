@@ -1,8 +1,8 @@
 namespace Hyperspace.Host.Cli.Help;
 
 /// <summary>
-/// The groups of top-level commands in <c>hyperspace --help</c>. Commands are referenced by name only, so that using this type does not load the commands'
-/// code.
+/// The groups in which <c>hyperspace --help</c> lists the top-level commands. Commands are referenced by name only, so that using this type does not load the
+/// commands' code.
 /// </summary>
 internal static class CommandGroups
 {

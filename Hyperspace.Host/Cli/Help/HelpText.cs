@@ -112,7 +112,7 @@ internal static class HelpText
         }
     }
 
-    /// <summary>Appends a word-wrapped paragraph. The current line must already extend to the indent column.</summary>
+    /// <summary>Appends a word-wrapped paragraph. The caller must already have filled the current line up to the column where the paragraph starts.</summary>
     private static void AppendWrapped(StringBuilder text, string paragraph, int indent, int width)
     {
         var column = indent;

@@ -16,7 +16,9 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
     public static IReadOnlyList<McpClientConfiguration> All { get; } =
         CreateKnownClients(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), GetApplicationDataFolder());
 
-    /// <summary>Returns the configuration file's contents with this server added. All other settings are preserved.</summary>
+    /// <summary>
+    /// Returns the contents of the client's configuration file with an entry for the Hyperspace MCP server added. All other settings are preserved.
+    /// </summary>
     /// <param name="text">The file's current contents, or null if the file does not exist.</param>
     /// <param name="command">The command that the client runs to start the server.</param>
     /// <param name="arguments">The command's arguments.</param>

@@ -17,8 +17,8 @@ namespace Hyperspace.Host.Cli.Mcp;
 internal sealed class PeerUnreachableException(string message) : Exception(message);
 
 /// <summary>
-/// Forwards MCP messages to the peer that uses a data directory, starting the peer if necessary. If a message cannot be delivered, the forwarder locates the
-/// peer again and retries. A call that was interrupted after delivery is retried only if it is idempotent.
+/// Forwards MCP messages to the peer that runs on a given data directory, starting the peer if necessary. If a message cannot be delivered, the forwarder
+/// locates the peer again and retries. A call that was interrupted after delivery is retried only if it is idempotent.
 /// </summary>
 /// <param name="dataDirectory">The peer's data directory.</param>
 /// <param name="runId">The ID of the run that all calls belong to.</param>

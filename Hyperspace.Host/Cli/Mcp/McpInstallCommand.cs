@@ -8,7 +8,9 @@ using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary>The <c>hyperspace mcp install CLIENT</c> command, which previews this server's entry and adds it to an MCP client's configuration.</summary>
+/// <summary>
+/// The <c>hyperspace mcp install CLIENT</c> command, which adds the Hyperspace MCP server to a client's configuration. The change is shown before it is made.
+/// </summary>
 internal static class McpInstallCommand
 {
     public static Command Create()
@@ -79,8 +81,8 @@ internal static class McpInstallCommand
     }
 
     /// <summary>
-    /// Returns the command that the MCP client should run. Uses the name <c>hyperspace</c> if the PATH resolves it to this program. Otherwise uses the link
-    /// that install.sh created, which stays valid when the program's folder is replaced. If neither is available, uses the program's full path.
+    /// Returns the command that the MCP client should run. Uses the name <c>hyperspace</c> if that name on the PATH refers to this program. Otherwise uses the
+    /// link that install.sh created, which stays valid when the program's folder is replaced. If neither is available, uses the program's full path.
     /// </summary>
     private static (string Command, IReadOnlyList<string> Arguments) GetServerCommand(string dataDirectory)
     {
@@ -133,7 +135,7 @@ internal static class McpInstallCommand
         return Console.In.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 
-    /// <summary>Writes a file atomically, because the file belongs to the client and contains other settings.</summary>
+    /// <summary>Writes an MCP client's configuration file atomically, so that a failed write cannot destroy the client's other settings.</summary>
     private static async Task WriteAtomicallyAsync(string path, string text, CancellationToken cancellationToken)
     {
         // If the file is a symbolic link, as in a dotfiles repository, write to its target.

@@ -23,7 +23,7 @@ internal sealed class LatencyHistogram
         _total++;
     }
 
-    /// <summary>Returns the latency at a quantile in milliseconds, accurate to 1%, or null if there are no samples.</summary>
+    /// <summary>Returns the latency, in milliseconds, at the given quantile. The result is accurate to 1%. Returns null if there are no samples.</summary>
     public double? Percentile(double quantile)
     {
         var before = (long)(_total * quantile);

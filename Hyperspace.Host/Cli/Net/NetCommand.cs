@@ -9,8 +9,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// The <c>hyperspace net</c> command, which runs a bare libp2p peer controlled by JSON lines. This code must not reference Akka, even indirectly, so that the
-/// Akka assemblies are never loaded.
+/// The <c>hyperspace net</c> command, which runs a minimal libp2p peer that reads commands as lines of JSON. This code must not reference Akka, even
+/// indirectly, so that the Akka assemblies are never loaded.
 /// </summary>
 internal static class NetCommand
 {

@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// Dispatches the commands of <c>hyperspace net</c> and implements those for connections and streams. Gossip commands are in <see cref="NetGossipCommands"/>,
-/// and DHT commands are in <see cref="NetDhtCommands"/>.
+/// Dispatches the commands of <c>hyperspace net</c>. This class implements the connection and stream commands itself. Gossip commands are in
+/// <see cref="NetGossipCommands"/>, and DHT commands are in <see cref="NetDhtCommands"/>.
 /// </summary>
 internal sealed class NetCommandDispatcher : IDisposable
 {

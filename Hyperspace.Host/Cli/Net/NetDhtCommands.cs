@@ -7,8 +7,8 @@ using Hyperspace.Libp2p.ContentRouting;
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// Implements the DHT commands of <c>hyperspace net</c>. A record key is given as text or base64. A provider key is a SHA-256 multihash, given either in base64
-/// or as the text to hash.
+/// Implements the DHT commands of <c>hyperspace net</c>. A record key is given as text or base64. A provider key is a SHA-256 multihash. A command can supply
+/// either the multihash in base64 or a text from which the multihash is computed.
 /// </summary>
 internal sealed class NetDhtCommands(IContentRouting routing)
 {

@@ -56,8 +56,8 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     }
 
     /// <summary>
-    /// Returns statistics on the messages that a quiet subscription has received since it started or was last reset. A quiet subscription counts messages
-    /// instead of printing them.
+    /// Returns statistics on the messages received by a subscription in quiet mode, which counts messages instead of printing them. The statistics cover the
+    /// time since the subscription started or was last reset.
     /// </summary>
     public NetReply GetReceivedStats(NetRequest request)
     {

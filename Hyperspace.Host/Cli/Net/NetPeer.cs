@@ -83,7 +83,8 @@ internal sealed class NetPeer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Accepts records of any namespace. Among conflicting values it selects the lexicographically greatest, so all peers choose the same value.
+    /// A DHT record validator that accepts records of any namespace. If a key has conflicting values, the lexicographically greatest is selected, so that all
+    /// peers choose the same value.
     /// </summary>
     private sealed class PermissiveRecordValidator : IRecordValidator
     {

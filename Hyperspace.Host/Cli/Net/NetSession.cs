@@ -28,8 +28,8 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     private readonly CancellationTokenSource _stop = new();
 
     /// <summary>
-    /// Writes the peer's listen addresses and serves commands until the session ends. At the end of input, commands in flight get a few seconds to finish.
-    /// <c>quit</c> cancels them immediately.
+    /// Writes the peer's listen addresses and serves commands until the session ends. When the input ends, running commands get a few seconds to finish. The
+    /// <c>quit</c> command instead cancels them immediately.
     /// </summary>
     public async Task RunAsync(Stream input, CancellationToken cancellationToken)
     {
@@ -129,7 +129,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         return null;
     }
 
-    /// <summary>Reads the id from a line that is valid JSON but has a field of the wrong type. Returns null if there is no id.</summary>
+    /// <summary>Reads the request id from an input line that is valid JSON but has a field of the wrong type. Returns null if there is no id.</summary>
     private static JsonElement? ReadId(byte[] line)
     {
         try

@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// Counts received messages and measures the latency of those marked by <see cref="Stamp"/>. Timestamps come from the system's monotonic clock, so latencies
-/// are valid only between processes on the same machine.
+/// Counts received messages, and measures the latency of messages that carry a timestamp written by <see cref="Stamp"/>. Timestamps come from the system's
+/// monotonic clock, so latencies are valid only between processes on the same machine.
 /// </summary>
 internal sealed class ReceivedMeter
 {

@@ -9,15 +9,10 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Options;
 
 /// <summary>
-/// Reads <c>chains.json</c>, which lists the chains that a peer settles on, with the preferred chain first.
-/// <code>
-/// {"chains": [
-///   {"chain": "base", "rpcUrl": "env:BASE_RPC_URL", "escrow": "0x…"},
-///   {"chain": "mine", "chainId": 31337, "rpcUrl": "http://127.0.0.1:8545", "confirmations": 1, "maxFeeGwei": 50,
-///    "escrow": "0x…", "legacyEscrow": "0x…", "token": {"address": "0x…", "name": "Test USD", "version": "2", "currency": "USDC"}}
-/// ]}
-/// </code>
-/// Unknown members are errors. Error messages never include an RPC URL, because the URL may contain an API key.
+/// Reads <c>chains.json</c>, which lists the blockchains on which a peer settles payments, with the preferred chain first. <code> {"chains": [ {"chain":
+/// "base", "rpcUrl": "env:BASE_RPC_URL", "escrow": "0x…"}, {"chain": "mine", "chainId": 31337, "rpcUrl": "http://127.0.0.1:8545", "confirmations": 1,
+/// "maxFeeGwei": 50, "escrow": "0x…", "legacyEscrow": "0x…", "token": {"address": "0x…", "name": "Test USD", "version": "2", "currency": "USDC"}} ]} </code> An
+/// unknown JSON property causes an error. Error messages never include an RPC URL, because the URL may contain an API key.
 /// </summary>
 internal static class ChainsFile
 {
@@ -140,7 +135,7 @@ internal static class ChainsFile
         : EvmAddress.TryParse(text) is { } address ? (ReadOnlyMemory<byte>?)address
         : throw node.CreateError(member, $"'{text}' is not a valid address: expected 0x and 40 hex digits, in lowercase or with a valid EIP-55 checksum");
 
-    /// <summary>A JSON object in the chains file, with its path for error messages.</summary>
+    /// <summary>A JSON object in the <c>chains.json</c> file, together with its location in that file for use in error messages.</summary>
     private sealed class ConfigNode(JsonNode? node, string path)
     {
         private readonly JsonObject _object = node as JsonObject ?? throw CommandException.Usage($"{path}: expected a JSON object.");

@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Cli.Options;
 internal static class ClusterAddress
 {
     /// <summary>
-    /// Returns an endpoint with a free port on the network interface through which this machine reaches the database. The other processes use the same
+    /// Returns an endpoint with a free port, on the network interface that this machine uses to reach the database. The cluster's other processes use the same
     /// database, so they can reach that network too.
     /// </summary>
     public static ClusterEndpoint FromDatabaseRoute(DatabaseUrl database)
@@ -28,8 +28,6 @@ internal static class ClusterAddress
         }
     }
 
-    /// <summary>
-    /// Returns an endpoint with a free port on one of this machine's addresses. If that address is public, uses the loopback address instead.
-    /// </summary>
+    /// <summary>Returns an endpoint with a free port on the given local IP address. If that address is public, uses the loopback address instead.</summary>
     public static ClusterEndpoint FromLocalAddress(IPAddress address) => new((PublicAddresses.IsPublic(address) ? IPAddress.Loopback : address).ToString(), 0);
 }

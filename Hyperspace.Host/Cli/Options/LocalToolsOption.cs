@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The <c>start</c> options that enable the built-in tools for a peer's local agents and set the folders that those tools may read.</summary>
+/// <summary>The <c>start</c> options that enable the built-in tools for agents on this machine. They also set the folders that those tools may read.</summary>
 internal sealed class LocalToolsOption
 {
     /// <summary>The option value that enables all built-in tools.</summary>
@@ -70,8 +70,8 @@ internal sealed class LocalToolsOption
         HyperspaceClientOptions.WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
     /// <summary>
-    /// Returns the folders that tools may read by default, which is only the working directory. Returns an empty list if the working directory is the home
-    /// directory or one of its ancestors.
+    /// Returns the folders that tools may read by default. The list normally contains only the working directory. It is empty if the working directory is the
+    /// home directory or one of its ancestors.
     /// </summary>
     internal static IReadOnlyList<string> GetDefaultFolders(string current, string home) =>
         HyperspaceClientOptions.WorkingFolder(current, home) is { } folder ? [folder] : [];

@@ -16,7 +16,7 @@ internal sealed record Setting(string Name, string Value, string Source);
 /// </summary>
 internal sealed class Settings
 {
-    /// <summary>The source name of a setting that has its default value.</summary>
+    /// <summary>The label that is shown as a setting's source when the setting has its default value.</summary>
     public const string DefaultSource = "default";
 
     private static readonly ConditionalWeakTable<ParseResult, Settings> Cache = [];

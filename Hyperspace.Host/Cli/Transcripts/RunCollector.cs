@@ -7,8 +7,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Builds runs from a conversation's events, which must be added in order. A request does not become a run if it was handled without tools, or if it is the
-/// last request and is still in progress.
+/// Builds runs from a conversation's events, which must be added in order. Each user request normally becomes one run. A request is skipped if the agent called
+/// no tools for it, or if the transcript ends while the request is still in progress.
 /// </summary>
 internal sealed partial class RunCollector
 {

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Extracts playbook lessons from a run. A lesson is found when a call fails, another tool is called, and the failed call then succeeds with the same input.
-/// Shell commands are excluded, because a test that passes after an edit teaches nothing.
+/// Extracts playbook lessons from a run. A lesson is found when a tool call fails, but succeeds with the same input after a different tool was called. Failed
+/// shell commands are ignored, because there is nothing to learn from a test that passes after the code was edited.
 /// </summary>
 internal static class RunLessons
 {

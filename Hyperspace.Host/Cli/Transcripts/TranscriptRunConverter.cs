@@ -6,7 +6,10 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>Converts a transcript run to the parameters of <c>selfImproving.recordTrajectory</c>, redacting paths and names and truncating long text.</summary>
+/// <summary>
+/// Converts a run that was read from a transcript to the parameters of <c>selfImproving.recordTrajectory</c>. Paths and names are redacted, and long text is
+/// truncated.
+/// </summary>
 internal static partial class TranscriptRunConverter
 {
     private const int MaxText = 200;
@@ -130,8 +133,9 @@ internal static partial class TranscriptRunConverter
     }
 
     /// <summary>
-    /// Redacts text and then truncates it. Truncating first could leave part of a name, which would not be redacted but could still identify someone. In long
-    /// text, only the beginning is scanned. The last characters of the scanned part are discarded, because they may contain a partial name.
+    /// Redacts text and then truncates it. Truncating first could cut a name in half, and the remaining half would escape redaction but could still identify
+    /// someone. If the text is long, only its beginning is scanned for names. The last characters of that beginning are discarded, because they may contain a
+    /// partial name.
     /// </summary>
     private static string RedactAndTruncate(string text, PersonalDataRedactor details, int length)
     {

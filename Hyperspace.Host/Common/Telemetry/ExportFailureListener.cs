@@ -5,7 +5,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Common.Telemetry;
 
-/// <summary>Logs failed telemetry exports, at most once per minute. The OTLP exporter reports failures only to its event source.</summary>
+/// <summary>
+/// Logs failed telemetry exports, at most once per minute. This listener is needed because the OTLP exporter reports failures only through an
+/// <c>EventSource</c>.
+/// </summary>
 internal sealed partial class ExportFailureListener(ILogger<ExportFailureListener> logger, TimeProvider time) : EventListener
 {
     private const string Exporter = "OpenTelemetry-Exporter-OpenTelemetryProtocol";

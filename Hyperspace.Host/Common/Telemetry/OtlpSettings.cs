@@ -4,8 +4,8 @@ namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
 /// The OTLP export settings for one signal (traces, metrics or logs). They are read from the environment variables described at
-/// opentelemetry.io/docs/specs/otel/protocol/exporter. The .NET SDK's own parsing is not used, because its per-signal exporters ignore signal-specific
-/// variables. It also throws on values that other SDKs accept.
+/// opentelemetry.io/docs/specs/otel/protocol/exporter. This type parses the variables itself for two reasons. The .NET SDK's per-signal exporters ignore the
+/// variables that apply to only one signal. The .NET SDK also throws on values that other SDKs accept.
 /// </summary>
 /// <param name="Endpoint">The full URL of the collector endpoint.</param>
 /// <param name="IsHttp">Whether to export with <c>http/protobuf</c> instead of <c>grpc</c>.</param>

@@ -5,8 +5,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Propagates trace context from callers to tools through <c>traceparent</c> only. Baggage and trace state can contain private data of the sender, so they are
-/// neither read nor sent.
+/// Propagates trace context from callers to tools, using only the <c>traceparent</c> field. The W3C baggage and trace state fields can contain the sender's
+/// private data, so they are neither read nor sent.
 /// </summary>
 internal sealed class TraceparentOnlyPropagator : DistributedContextPropagator
 {

@@ -8,12 +8,12 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>Maps this peer's tasks to their A2A representation, regardless of which API created them.</summary>
+/// <summary>Converts this peer's tasks to the A2A format, including tasks that were created through another API.</summary>
 internal static class A2aTaskMapper
 {
     private const string ArtifactId = "output";
 
-    /// <summary>Serializes the context id and the originating A2A message for storage with a task.</summary>
+    /// <summary>Serializes an A2A context id and the message that started a task, so that both can be stored with the task.</summary>
     public static string SerializeContext(string contextId, JsonElement? message) =>
         new JsonObject
         {
@@ -21,7 +21,8 @@ internal static class A2aTaskMapper
         }.ToJsonString(JsonText.Plain);
 
     /// <summary>
-    /// Returns a task's A2A context id. For a task that was not created through A2A, returns its session id, or its task id if it has no session.
+    /// Returns a task's A2A context id. For a task that was not created through A2A, returns the session id instead. If such a task has no session, returns the
+    /// task id.
     /// </summary>
     public static string? GetContextId(TaskView? task) =>
         task is null ? null : ParseContext(task)?["contextId"]?.GetValue<string>() ?? task.Request.SessionId?.Value ?? task.Id.Value;
@@ -30,8 +31,8 @@ internal static class A2aTaskMapper
     public static JsonObject? GetOriginalMessage(TaskView task) => ParseContext(task)?["message"] as JsonObject;
 
     /// <summary>
-    /// Returns the worker's request for more input, or null if the worker has not asked for any. The result holds the worker, the id that the worker gave the
-    /// task, and the question.
+    /// Returns the question that a task's worker (the agent that runs the task) has asked, or null if the worker needs no more input. The result holds the
+    /// worker's id, the worker's own id for the task, and the question text.
     /// </summary>
     public static (ToolId Worker, string TaskId, string Text)? GetInputRequest(TaskView task)
     {

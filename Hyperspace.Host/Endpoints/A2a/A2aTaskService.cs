@@ -74,7 +74,7 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
         return started;
     }
 
-    /// <summary>Waits until this service starts its next task, in any A2A context.</summary>
+    /// <summary>Waits until this service starts another task for any A2A client.</summary>
     public Task WaitForNextTaskAsync() => Volatile.Read(ref _nextTaskStarted).Task;
 
     /// <summary>Lists this peer's tasks, newest first.</summary>

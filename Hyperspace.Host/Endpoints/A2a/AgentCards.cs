@@ -45,7 +45,7 @@ internal static class AgentCards
             url
         );
 
-    /// <summary>Rewrites an announced agent's card so that clients reach the agent through this peer.</summary>
+    /// <summary>Rewrites the A2A card of an agent that was announced on the network, so that clients reach the agent through this peer.</summary>
     /// <param name="card">The agent's original card.</param>
     /// <param name="url">The URL at which this peer accepts messages for the agent.</param>
     public static JsonObject ForAgent(JsonObject card, string url)

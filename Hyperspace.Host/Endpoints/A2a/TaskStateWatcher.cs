@@ -41,8 +41,9 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
     }
 
     /// <summary>
-    /// Returns the task with the worker's text reply added as the step's last progress message. A worker can return both text and data, and A2A carries both,
-    /// but a task's output holds only one of them. The text is therefore read from the trace of the task's session, where long text is truncated.
+    /// Adds the text reply of the agent that ran a task to the task's state, as the last progress message. An agent can reply with both text and data, and A2A
+    /// can carry both. A task's output holds only the data in that case, so the text is read from the trace of the task's session. Long text is truncated in
+    /// that trace.
     /// </summary>
     public async Task<TaskView> WithWorkerTextAsync(TaskView task, CancellationToken cancellationToken)
     {

@@ -6,7 +6,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>A webhook that receives push notifications for a task. The token and the credentials are secrets.</summary>
+/// <summary>A webhook that receives push notifications for a task. Its token and credentials must be kept secret.</summary>
 /// <param name="TaskId">The id of the task.</param>
 /// <param name="Id">The webhook's id, unique within the task.</param>
 /// <param name="Url">The URL that notifications are posted to.</param>

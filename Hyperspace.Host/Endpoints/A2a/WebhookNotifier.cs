@@ -56,7 +56,7 @@ internal sealed partial class WebhookNotifier : IDisposable
         }
     }
 
-    /// <summary>Lists the webhooks file as one of the files in the data directory.</summary>
+    /// <summary>Declares the file that this component stores in the data directory, which holds the registered webhooks.</summary>
     public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.Backup | DataFileUses.Failover));
 
     /// <summary>Registers a webhook for a task, replacing any webhook with the same id.</summary>

@@ -17,8 +17,8 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
 /// Serves LangChain's Agent Protocol 0.1.6 at <c>/agent-protocol</c>, with token authentication. Both Agent Protocol clients and LangGraph clients are
-/// supported. Where the two expect different responses, the client type is inferred from the request. LangGraph clients send an <c>assistant_id</c> and accept
-/// any media type. Clients generated from the protocol's OpenAPI document accept only JSON.
+/// supported. When these two kinds of client expect different responses, the kind is inferred from the request. LangGraph clients send an <c>assistant_id</c>
+/// and accept any media type. Clients generated from the protocol's OpenAPI document accept only JSON.
 /// </summary>
 internal static partial class AgentProtocolEndpoint
 {

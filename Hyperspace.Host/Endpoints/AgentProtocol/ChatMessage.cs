@@ -4,7 +4,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>A message in a thread. Its JSON has both the Agent Protocol's role field and LangChain's type field.</summary>
+/// <summary>A message in an Agent Protocol thread. Its JSON form has both the Agent Protocol's <c>role</c> field and LangChain's <c>type</c> field.</summary>
 /// <param name="Id">The message id.</param>
 /// <param name="Role">The sender's role: "user", "assistant", "system" or "tool".</param>
 /// <param name="Text">The message text.</param>

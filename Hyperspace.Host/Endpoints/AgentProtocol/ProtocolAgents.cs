@@ -9,8 +9,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// Lists the agents that can execute an Agent Protocol run. The list has one agent per task type, every announced A2A agent, and a default agent that routes
-/// each run to the best match.
+/// Lists the agents that can execute an Agent Protocol run. The list has one agent for each task type, plus every A2A agent announced on the network. It also
+/// has a default agent, which routes each run to the best-matching agent.
 /// </summary>
 /// <param name="actors">The peer's actors.</param>
 /// <param name="time">The clock.</param>
@@ -43,7 +43,7 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
         ["additionalProperties"] = true,
     };
 
-    /// <summary>Searches agents by name and metadata. Workers that serve the same task type on different peers appear as one agent.</summary>
+    /// <summary>Searches agents by name and metadata. If several peers accept the same task type, they appear in the results as a single agent.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (name, (offset, limit)) = (body.FindString("name") ?? body.FindString("graph_id"), ProtocolThreads.ReadPage(body));

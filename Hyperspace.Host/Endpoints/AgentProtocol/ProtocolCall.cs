@@ -14,7 +14,10 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     // Clients close a connection that is idle for five minutes.
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
 
-    /// <summary>A sentinel that a handler returns to respond with JSON null. Returning a null reference sends a response without a body.</summary>
+    /// <summary>
+    /// A sentinel value that a handler returns to respond with the JSON literal <c>null</c>. A handler that returns a C# null reference instead sends a
+    /// response without a body.
+    /// </summary>
     public static JsonNode Null { get; } = new JsonObject();
 
     /// <summary>A token that is canceled when the client disconnects.</summary>
@@ -41,7 +44,8 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     public string? GetPathParameter(string name) => (Context.GetRouteValue(name) as string)?.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Waits for a task to complete or fail, and sends keep-alive text periodically in the meantime. The task must end when the client disconnects.
+    /// Waits for an asynchronous operation to complete or fail, and periodically sends keep-alive text in the meantime. The caller must ensure that the
+    /// operation ends when the client disconnects.
     /// </summary>
     public async Task WaitWithKeepAliveAsync(Task work, string keepAliveText, string contentType)
     {

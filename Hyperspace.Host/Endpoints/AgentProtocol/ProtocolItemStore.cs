@@ -11,8 +11,8 @@ using Hyperspace.Host.Endpoints.A2a;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// Implements the Agent Protocol's store (long-term memory). Each item is saved as a private note in the network's distributed memory. The note's session id
-/// field holds the item's identifier, and its tags identify the namespaces that contain the item.
+/// Implements the Agent Protocol's store (long-term memory). Each item is saved as a private note in the network's distributed memory. The item's identifier is
+/// stored in the note's session id field. The note's tags identify the namespaces that contain the item.
 /// </summary>
 /// <param name="actors">The peer's actors.</param>
 /// <param name="time">The clock.</param>

@@ -5,7 +5,7 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Maps this peer's tasks to Agent Protocol runs, regardless of which API created them.</summary>
+/// <summary>Converts this peer's tasks to Agent Protocol runs, including tasks that were created through another API.</summary>
 internal static class ProtocolRunMapper
 {
     private const string TaskPrefix = "task_";

@@ -100,8 +100,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     public Task<TaskView> WaitAsync(TaskView task, CancellationToken cancellationToken) => tasks.WaitAsync(task.Id, cancellationToken);
 
     /// <summary>
-    /// Returns the thread's state after a run has ended. If the run failed or was canceled, returns its error instead, in a format that makes LangGraph clients
-    /// raise an exception.
+    /// Returns the thread's state after a run has ended. If the run failed or was canceled, returns the run's error instead, in a format that makes LangGraph
+    /// clients raise an exception.
     /// </summary>
     public async Task<JsonObject> GetValuesAsync(TaskView task, CancellationToken cancellationToken) =>
         task.Status == WorkStatus.Completed

@@ -6,7 +6,9 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Computes an Agent Protocol run's events from the state of its task, so that repeated requests return the same events.</summary>
+/// <summary>
+/// Computes the events of an Agent Protocol run from the state of the task that executes the run. Repeated requests therefore return the same events.
+/// </summary>
 internal static class RunEvents
 {
     // A sequence number is a timestamp in milliseconds plus an index within that millisecond. End events sort after start events.

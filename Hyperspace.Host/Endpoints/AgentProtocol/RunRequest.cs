@@ -7,7 +7,9 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>A client's request to start a run. It creates a task in the same way as an A2A message with the same content.</summary>
+/// <summary>
+/// An Agent Protocol client's request to start a run. The request creates the same kind of task that an A2A message with this content would create.
+/// </summary>
 /// <param name="AgentId">The target agent: <see cref="DefaultAgentId"/>, a task type, or a specific agent as PEER/NAME.</param>
 /// <param name="Messages">The input messages.</param>
 /// <param name="Data">Additional input data, or null if there is none.</param>

@@ -6,7 +6,7 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Handles the commands that clients send to a thread when they use the Agent Protocol's event stream.</summary>
+/// <summary>Handles the commands, such as <c>run.start</c>, that streaming clients send to an Agent Protocol thread.</summary>
 /// <param name="threads">The thread operations.</param>
 /// <param name="runs">The run operations.</param>
 internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns runs)

@@ -15,7 +15,7 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="At">The time of the event.</param>
 internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, long? Seq, DateTimeOffset At)
 {
-    /// <summary>The name of the custom event that carries a worker's progress message.</summary>
+    /// <summary>The name of the custom event that carries a progress message from the agent that executes a run.</summary>
     public const string Progress = "progress";
 
     private const string Custom = "custom";
@@ -44,7 +44,7 @@ internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, lo
         return json;
     }
 
-    /// <summary>Returns whether the event is delivered on the given channel.</summary>
+    /// <summary>Returns whether the event belongs to the given event channel, which is a category of events that clients can subscribe to.</summary>
     public bool BelongsToChannel(string channel) =>
         Method switch
         {

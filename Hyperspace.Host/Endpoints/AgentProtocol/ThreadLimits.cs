@@ -7,8 +7,8 @@ internal static class ThreadLimits
     public const int MaxThreads = 1_000;
 
     /// <summary>
-    /// The maximum size of a thread's file, in bytes. The file holds the thread's metadata and the state that clients wrote. Runs are stored separately as
-    /// tasks.
+    /// The maximum size of the file that stores one Agent Protocol thread, in bytes. The file holds the thread's metadata and the state that clients wrote.
+    /// Runs are stored separately as tasks.
     /// </summary>
     public const int MaxThreadBytes = 256 * 1024;
 
@@ -16,13 +16,14 @@ internal static class ThreadLimits
     public const int MaxRuns = 200;
 
     /// <summary>
-    /// The maximum number of deleted runs whose ids are remembered in order to hide those runs from clients. This equals the number of tasks that a peer
-    /// retains.
+    /// The maximum number of deleted runs whose ids are remembered, so that those runs stay hidden from clients. This limit equals the number of tasks that a
+    /// peer retains.
     /// </summary>
     public const int MaxDeletedRuns = 10_000;
 
     /// <summary>
-    /// The maximum number of notes that are scanned when a client searches the store without a query. Only this peer's newest notes are scanned.
+    /// The maximum number of memory notes that are scanned when a client searches the Agent Protocol store without a query. Each item in that store is saved as
+    /// a note. Only this peer's newest notes are scanned.
     /// </summary>
     public const int MaxScannedNotes = 10_000;
 }

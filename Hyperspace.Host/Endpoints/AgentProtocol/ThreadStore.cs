@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>The persisted data of a thread. The messages of its runs are read from their tasks.</summary>
+/// <summary>
+/// The persisted data of an Agent Protocol thread. It does not include the messages produced by runs, which are read from the tasks that executed those runs.
+/// </summary>
 /// <param name="Id">The thread's UUID, which is also its A2A context id.</param>
 /// <param name="CreatedAt">The time when the thread was created.</param>
 /// <param name="UpdatedAt">The time when the thread was last updated.</param>

@@ -9,14 +9,15 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Host.Endpoints.Dashboard;
 
 /// <summary>
-/// Serves the dashboard at <c>/</c>. The static files contain no secrets and are served to any local browser. The page gets its data from <c>/ws</c>. For
-/// same-origin requests, that endpoint accepts a session from <see cref="DashboardAuthenticator"/> instead of the API token.
+/// Serves the dashboard at <c>/</c>. The static files contain no secrets and are served to any local browser. The page gets its data from <c>/ws</c>. A
+/// same-origin request to <c>/ws</c> can authenticate with a login session issued by <see cref="DashboardAuthenticator"/>, so the page does not need the API
+/// token.
 /// </summary>
 internal static class DashboardEndpoint
 {
     /// <summary>
-    /// The name of the dashboard's WebSocket subprotocol. The page sends its secret key as a second subprotocol, because browsers cannot set other headers on a
-    /// WebSocket.
+    /// The name of the dashboard's WebSocket subprotocol. Browsers cannot set custom headers on a WebSocket, so the page passes its secret key as the name of a
+    /// second subprotocol.
     /// </summary>
     public const string Protocol = "hyperspace";
 
@@ -25,8 +26,8 @@ internal static class DashboardEndpoint
     private static readonly TimeSpan AssetCacheDuration = TimeSpan.FromDays(365);
 
     /// <summary>
-    /// Registers dashboard authentication. Sessions become invalid when this process exits. After the exit, a page that is still open sends its credentials to
-    /// whichever process takes the port, so those credentials must no longer work.
+    /// Registers dashboard authentication. Login sessions are valid only until this process exits. Otherwise, a page that is left open would send working
+    /// credentials to whichever process takes over the port.
     /// </summary>
     public static IServiceCollection AddDashboard(this IServiceCollection services) =>
         services.AddSingleton(s => new DashboardAuthenticator(

@@ -7,16 +7,16 @@ using Hyperspace.Host.Api.Methods;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The state of one agent's work over MCP, which is called a run. A run has one budget. Each task in the run gets its own session, so that the session's trace
-/// contains only that task's calls. The sessions are numbered, so after a peer restart the run can find its last session and continue with the remaining
-/// budget. This type is thread-safe.
+/// The state of a run, which is the work that one agent does over MCP with one budget. Each task in the run gets its own session, so that the session's trace
+/// contains only that task's calls. The sessions are numbered so that the last one can be found after the peer restarts. The run then continues with its
+/// remaining budget. This type is thread-safe.
 /// </summary>
 /// <param name="id">The run ID.</param>
 /// <param name="budget">The total budget of all the run's sessions, in USDC.</param>
 /// <param name="api">The peer's API.</param>
 internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
 {
-    /// <summary>The maximum number of cached tools, and of cached idempotency keys, per run.</summary>
+    /// <summary>The maximum number of tools that a run caches. The same limit applies separately to cached idempotency keys.</summary>
     private const int MaxCachedEntries = 256;
 
     private readonly SemaphoreSlim _gate = new(1);
@@ -84,8 +84,8 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     public IReadOnlyList<Tool> FindDiscoveredTools(string nameOrId) => [.. _discoveredTools.Values.Where(t => t.Id == nameOrId || t.Name == nameOrId)];
 
     /// <summary>
-    /// Returns the stored idempotency key of a call, or null if there is none. A key is stored only while the agent may repeat the call. This is the case after
-    /// the client canceled the call, or while parts of a long result are still unread.
+    /// Returns the stored idempotency key of a call, or null if there is none. A key is stored only while the agent is expected to repeat the call. The agent
+    /// may do so to get the result of a canceled call, or to read the remaining parts of a long result.
     /// </summary>
     public string? GetIdempotencyKey(string call) => _idempotencyKeys.GetValueOrDefault(call);
 

@@ -14,8 +14,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
 /// The base class for the tools of this peer's MCP server. Schemas are handwritten, because generated schemas use union types for nullable members, and clients
-/// reject those types. If the connection does not specify a run ID, each tool gets an extra <c>run</c> argument. The first result then tells the agent which ID
-/// to pass in later calls.
+/// reject those types. If the connection does not specify a run ID, each tool gets an extra <c>run</c> argument. The result of the agent's first call then
+/// contains the run ID to pass in later calls.
 /// </summary>
 internal abstract class AgentTool : McpServerTool
 {
@@ -95,7 +95,9 @@ internal abstract class AgentTool : McpServerTool
     /// <exception cref="JsonRpcException">The arguments are invalid.</exception>
     protected abstract Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken);
 
-    /// <summary>Returns the progress message for a long-running call. Each tool instance serves a single request.</summary>
+    /// <summary>
+    /// Returns the progress message for a long-running call. No call needs to be specified, because each instance of this class handles only one request.
+    /// </summary>
     protected virtual Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) => Task.FromResult("The call is in progress.");
 
     /// <summary>Creates the tool definition that clients see.</summary>
@@ -125,7 +127,9 @@ internal abstract class AgentTool : McpServerTool
     /// <summary>Creates an error result with a message that the model can act on.</summary>
     protected static CallToolResult ErrorResult(string message) => new() { Content = [new TextContentBlock { Text = message }], IsError = true };
 
-    /// <summary>Corrects two common model mistakes: a number passed as a string, and a single string passed instead of an array.</summary>
+    /// <summary>
+    /// Corrects two mistakes that language models often make in tool arguments: passing a number as a string, and passing a single string instead of an array.
+    /// </summary>
     private static JsonElement CoerceArguments(ApiRecord record, JsonElement arguments)
     {
         var coerced = JsonObject.Create(arguments)!;

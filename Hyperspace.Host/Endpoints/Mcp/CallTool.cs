@@ -119,8 +119,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     }
 
     /// <summary>
-    /// Returns the progress message for a tool call. For a local tool, the message lists this peer's long-running operations, which the tool may be waiting
-    /// for. They are omitted for a remote tool, which does not depend on them.
+    /// Returns the progress message for a tool call. For a tool on this peer, the message lists the peer's long-running operations, because the tool may be
+    /// waiting for them. For a tool on another peer, those operations are irrelevant and are omitted.
     /// </summary>
     public static async Task<string> DescribeProgressAsync(AgentRun run, string toolId, CancellationToken cancellationToken)
     {
@@ -171,7 +171,10 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         };
     }
 
-    /// <summary>Rewrites an error so that it suggests a fix that an MCP agent can apply. The peer's original messages are written for API callers.</summary>
+    /// <summary>
+    /// Rewrites an error so that it suggests a fix that an MCP agent can apply. This is needed because the peer's own error messages are written for callers of
+    /// the API.
+    /// </summary>
     private static HyperspaceException ToAgentError(HyperspaceException error) =>
         error.Code switch
         {

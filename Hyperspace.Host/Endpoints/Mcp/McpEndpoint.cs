@@ -12,15 +12,17 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Serves the peer as an MCP server at <c>/mcp</c>, with the same access checks as the rest of the local API. The endpoint is stateless, so clients keep
-/// working after the peer restarts, regardless of their MCP revision.
+/// Serves the peer as an MCP server at <c>/mcp</c>, with the same access checks as the rest of the local API. The endpoint is stateless, so clients of any MCP
+/// protocol version keep working after the peer restarts.
 /// </summary>
 internal static class McpEndpoint
 {
-    /// <summary>The header that carries the ID of the run that a connection's calls belong to.</summary>
+    /// <summary>The HTTP header that carries the run ID. All calls on the MCP connection belong to that run.</summary>
     public const string RunHeader = "Hyperspace-Run";
 
-    /// <summary>The header that carries a call's idempotency key. A call that arrives twice is executed and paid once.</summary>
+    /// <summary>
+    /// The HTTP header that carries a call's idempotency key. A call that arrives twice with the same key is executed and paid for only once.
+    /// </summary>
     public const string CallHeader = "Hyperspace-Call";
 
     /// <summary>The header that carries the run's total budget, in USDC.</summary>
@@ -31,7 +33,7 @@ internal static class McpEndpoint
     /// </summary>
     public const string PinHeader = "Hyperspace-Pin";
 
-    /// <summary>The header that carries the agent's URL-encoded working directory. Tools that read files read from this directory.</summary>
+    /// <summary>The HTTP header that carries the agent's working directory, URL-encoded. File-reading tools use this directory.</summary>
     public const string FolderHeader = "Hyperspace-Folder";
 
     private const int MaxPinCharacters = 8192;

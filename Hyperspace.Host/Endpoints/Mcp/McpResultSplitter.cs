@@ -1,8 +1,8 @@
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Splits tool results into parts that fit client size limits (25,000 tokens in Claude Code). Instead of running a tokenizer, it estimates an upper bound for
-/// the token count in one pass. Tokenizers are very slow on some text, and a tool can return any text.
+/// Splits tool results into parts that fit the size limits of MCP clients (25,000 tokens in Claude Code). The token count is estimated conservatively in a
+/// single pass over the text. A real tokenizer is not used, because tokenizers are very slow on some input, and a tool can return anything.
 /// </summary>
 internal static class McpResultSplitter
 {

@@ -12,7 +12,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
 /// A network tool that is exposed (pinned) as a separate MCP tool. Pinning lets a user approve just this tool instead of everything that <c>call_tool</c> can
-/// reach. The approval covers the tool's description and schema. If the provider changes either one, calls are rejected until the tool is pinned again.
+/// reach. The approval covers the tool's description and schema. If the tool's provider changes the description or the schema, calls are rejected until the
+/// user pins the tool again.
 /// </summary>
 internal sealed partial class PinnedTool : AgentTool
 {

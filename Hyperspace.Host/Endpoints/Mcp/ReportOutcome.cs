@@ -9,7 +9,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The <c>report_outcome</c> MCP tool, which records the task's run, tool calls and lessons. Secrets are redacted before the data is shared with the network.
+/// The <c>report_outcome</c> MCP tool, which records how a task went, including the tool calls made and the lessons learned. Secrets are redacted before the
+/// data is shared with the network.
 /// </summary>
 internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, caller)
 {

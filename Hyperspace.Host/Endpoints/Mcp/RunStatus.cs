@@ -7,7 +7,10 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>The <c>status</c> MCP tool, which returns the run's remaining budget and the current task's calls, or the status of a delegated task.</summary>
+/// <summary>
+/// The <c>status</c> MCP tool, which returns the run's remaining budget and the calls made for the current task. It can also return the status of a task that
+/// was delegated to another agent.
+/// </summary>
 internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private static readonly Tool Definition = Define(

@@ -15,9 +15,9 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Implements the MCP Tasks extension (SEP-2663). When a client that supports tasks calls <c>delegate</c>, it receives a task and polls that task's status.
-/// Other clients receive a regular tool result. This type stores no state, because every MCP task is simply one of the peer's tasks, regardless of which API
-/// started it.
+/// Implements the MCP Tasks extension (SEP-2663). If a client supports this extension, calling <c>delegate</c> returns a task whose status the client can poll.
+/// Other clients receive a regular tool result. This type stores no state, because it reads the peer's existing tasks, including those started through another
+/// API.
 /// </summary>
 /// <param name="api">The peer's API. It is resolved lazily, because the peer starts after the MCP server.</param>
 internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)

@@ -16,8 +16,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// Accepts connections from other actor systems over Akka.Remote. It runs a separate actor system whose only actor serves the local API, so remote clients
-/// cannot reach the peer's own actors.
+/// Accepts connections from other actor systems over Akka.Remote. The connections go to a separate actor system, so remote clients cannot reach the peer's own
+/// actors. That system has a single actor, which serves the local API.
 /// </summary>
 internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider services, ILoggerFactory loggers) : BackgroundService
 {

@@ -8,8 +8,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// The allowlist of actor systems that can call a peer. Each client and the peer authenticate each other by pinned certificates. Subject names, issuers and
-/// validity dates are not checked.
+/// The allowlist of remote actor systems (clients) that can call this peer. A client and the peer authenticate each other with pinned certificates. Subject
+/// names, issuers and validity dates are not checked.
 /// </summary>
 internal sealed class RemoteClientAllowlist(string dataDirectory)
 {
@@ -21,7 +21,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
 
     private readonly string _clientsFile = Path.Combine(dataDirectory, ClientsFile);
 
-    /// <summary>Lists the certificate file and the clients file as files in the data directory.</summary>
+    /// <summary>Declares the two files that this component stores in the data directory: the peer's certificate and the list of allowed clients.</summary>
     public static StoreManifest Manifest =>
         new(
             new DataFile(CertificateFile, DataFileUses.Backup | DataFileUses.Export)
@@ -85,8 +85,8 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         presented is not null && Read().Values.Any(known => presented.RawDataMemory.Span.SequenceEqual(known));
 
     /// <summary>
-    /// Adds a client to the allowlist. Returns a PKCS #12 bundle without a password, which contains the client's key, the client's certificate and the peer's
-    /// certificate.
+    /// Adds a client to the allowlist. Returns a PKCS #12 bundle that contains the client's key, the client's certificate and the peer's certificate. The
+    /// bundle has no password.
     /// </summary>
     /// <exception cref="CommandException">A client with that name already exists.</exception>
     public byte[] Allow(string name)

@@ -8,8 +8,8 @@ using Google.Protobuf;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// Serializers that let remote clients send only the requests in <see cref="RemoteMessages"/> and Akka's Identify messages. Each one replaces a built-in Akka
-/// serializer and uses the same identifier, so clients need no extra configuration.
+/// Serializers that restrict what remote clients can send. Only the requests in <see cref="RemoteMessages"/> and Akka's Identify messages are allowed. Each
+/// serializer replaces a built-in Akka serializer and uses the same identifier, so clients need no extra configuration.
 /// </summary>
 internal static class RemoteSerializers
 {
@@ -77,7 +77,7 @@ internal abstract class RejectingSerializer(ExtendedActorSystem system) : Serial
 /// <summary>Disables Akka's JSON serializer, which can instantiate any type by name.</summary>
 internal sealed class DisabledJsonSerializer : RejectingSerializer
 {
-    /// <summary>Creates the serializer. Akka passes the settings of the serializer that this one replaces.</summary>
+    /// <summary>Creates the serializer. The constructor accepts settings because Akka passes it those of the built-in JSON serializer.</summary>
     public DisabledJsonSerializer(ExtendedActorSystem system, Config settings)
         : base(system) => _ = settings;
 

@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
 /// <summary>
 /// The listener in the leader process that accepts connections from follower processes. Each follower opens one connection on which it receives tool calls.
-/// When an agent connects to the API of a follower, the follower also forwards that connection to this listener.
+/// Followers also forward the API connections that they receive from agents to this listener.
 /// </summary>
 internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus status, TimeProvider time, ILoggingAdapter log) : IAsyncDisposable
 {

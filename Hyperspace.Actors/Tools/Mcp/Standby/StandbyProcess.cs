@@ -15,13 +15,13 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
     private ulong _last;
 
     /// <summary>
-    /// Returns whether calls for the given MCP server may be sent to this follower. Returns false for a short time after the follower refuses a call for that
-    /// server.
+    /// Returns whether calls for the given MCP server may be sent to this follower process. After the follower refuses a call for that server, this method
+    /// returns false for a short time.
     /// </summary>
     /// <param name="server">The server's key.</param>
     public bool Takes(string server) => !_refusals.TryGetValue(server, out var at) || time.GetElapsedTime(at) >= RefusalPause;
 
-    /// <summary>Runs a call on the follower. Returns null if the follower did not run the call, in which case another process can.</summary>
+    /// <summary>Runs a call in the follower process. Returns null if the follower did not run the call. The call can then be run in another process.</summary>
     /// <param name="server">The server's key.</param>
     /// <param name="call">The call to run.</param>
     /// <param name="cancellationToken">Cancels the call, including on the follower.</param>

@@ -14,7 +14,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
     private readonly Dictionary<StandbyProcess, int> _running = [];
     private int _here;
 
-    /// <summary>Selects a process for a call. The call counts toward that process's load until the returned object is disposed.</summary>
+    /// <summary>Selects the process that will run a tool call. The call counts toward that process's load until the returned object is disposed.</summary>
     /// <param name="server">The server's key if the server can run in several processes, or null to run the call in this process.</param>
     public Place Take(string? server)
     {
@@ -69,7 +69,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
         /// <summary>The follower that runs the call, or null if the call runs in this process.</summary>
         public StandbyProcess? Process { get; private set; } = process;
 
-        /// <summary>Reassigns the call to this process after the follower refused it.</summary>
+        /// <summary>Moves the call back to this process after the selected follower process refused to run it.</summary>
         public void ComeBack()
         {
             lock (all._gate)

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
-/// <summary>Builds the URLs of a pull request on its repository's host.</summary>
+/// <summary>Builds the URLs for reading a pull request from the site that hosts its repository, such as GitHub.</summary>
 /// <param name="Repository">The repository's web URL.</param>
 /// <param name="Number">The pull request number.</param>
 internal sealed record PullRequest(Uri Repository, int Number)
@@ -19,7 +19,9 @@ internal sealed record PullRequest(Uri Repository, int Number)
 
     private bool IsGitLab => Repository.Host.Contains("gitlab", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Creates a pull request from a repository URL, with or without a scheme. Returns null if the URL is not a repository URL.</summary>
+    /// <summary>
+    /// Creates a reference to an existing pull request from a repository URL. The URL's scheme is optional. Returns null if the URL is not a repository URL.
+    /// </summary>
     public static PullRequest? Create(string repository, int number)
     {
         var address = repository.Contains("://", StringComparison.Ordinal) ? repository : $"https://{repository}";
@@ -31,7 +33,9 @@ internal sealed record PullRequest(Uri Repository, int Number)
             : null;
     }
 
-    /// <summary>Returns the URL of a file at the head of the pull request, or null if the host has no known URL for raw files.</summary>
+    /// <summary>
+    /// Returns the URL of a file's raw content at the pull request's latest commit. Returns null if the hosting site has no known URL format for raw files.
+    /// </summary>
     public Uri? GetFileUrl(string path)
     {
         var escaped = string.Join('/', path.Split('/').Select(Uri.EscapeDataString));

@@ -61,7 +61,7 @@ internal static class ReviewReport
         return ToolRunResult.Success(text.ToString(), JsonSerializer.Serialize(structured)) with { TruncationNote = truncationNote };
     }
 
-    /// <summary>Computes the review score, which is 1 for no findings and 0.5 for one error per 100 lines.</summary>
+    /// <summary>Computes the review score. Code with no findings scores 1, and code with one error per 100 lines scores 0.5.</summary>
     private static double ComputeScore(double weight, int lines) => Math.Round(1 / (1 + (weight * 100 / Math.Max(MinLinesForScore, lines))), 2);
 
     private static double GetWeight(string severity) =>

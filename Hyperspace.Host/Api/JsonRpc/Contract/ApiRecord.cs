@@ -45,8 +45,8 @@ internal sealed class ApiRecord
     public IReadOnlyList<ApiMember> Members { get; }
 
     /// <summary>
-    /// The names of extra properties that are ignored in a request instead of being rejected. They let a client pass the result of an earlier call back as this
-    /// record without removing properties.
+    /// The names of extra properties that a request may contain without being rejected. These properties are ignored. A client can therefore reuse the result
+    /// of an earlier call as input, without first removing the extra properties.
     /// </summary>
     public IReadOnlySet<string> IgnoredNames { get; }
 
@@ -123,7 +123,7 @@ internal sealed class ApiMember
     /// <summary>Whether the member can be null in a result.</summary>
     public bool IsNullable { get; }
 
-    /// <summary>Whether a result omits the member instead of writing null.</summary>
+    /// <summary>Whether this member is left out of a JSON result when its value is null.</summary>
     public bool IsOmittedWhenNull { get; }
 
     /// <summary>Whether the member is an idempotency key. A call with such a key executes once, no matter how often it is sent.</summary>
@@ -135,7 +135,7 @@ internal sealed class ApiMember
     /// <summary>The minimum number of characters.</summary>
     public int MinLength { get; }
 
-    /// <summary>The maximum number of characters, items or bytes, or null if none is declared.</summary>
+    /// <summary>The member's maximum length, measured in characters, items or bytes depending on its type. Null if no maximum is declared.</summary>
     public int? MaxLength { get; }
 
     /// <summary>The maximum number of characters per item, or null if none is declared.</summary>

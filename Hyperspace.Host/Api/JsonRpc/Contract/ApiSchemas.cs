@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Api.JsonRpc.Contract;
 /// <summary>Generates JSON Schema (2020-12) for the API's types. Each record is defined once, under <c>components</c>.</summary>
 internal static class ApiSchemas
 {
-    /// <summary>Returns the records that are reachable from the given types, sorted by name.</summary>
+    /// <summary>Returns all API record types that the given types use, directly or indirectly, sorted by name.</summary>
     public static IReadOnlyList<ApiRecord> CollectRecords(IEnumerable<Type> types)
     {
         var found = new Dictionary<string, ApiRecord>(StringComparer.Ordinal);

@@ -78,8 +78,8 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
     }
 
     /// <summary>
-    /// Returns the JSON-RPC error number for an error code. An error that JSON-RPC itself defines gets its standard number, regardless of which component
-    /// reported it. An unknown code gets the number for an internal error.
+    /// Converts a string error code to a numeric JSON-RPC error code. Errors that the JSON-RPC specification defines always get their standard number. An
+    /// unknown code gets the number for an internal error.
     /// </summary>
     private static int GetErrorNumber(string code) =>
         code switch

@@ -11,7 +11,10 @@ namespace Hyperspace.Host.Api.JsonRpc.Contract;
 /// </summary>
 internal static class RequestReader
 {
-    /// <summary>The name of the metadata property that any call can include among its parameters, as in MCP. Only its <c>traceparent</c> is read.</summary>
+    /// <summary>
+    /// The name of the metadata parameter that any call can include, following the MCP convention. Only the <c>traceparent</c> property of the metadata is
+    /// read.
+    /// </summary>
     public const string Meta = "_meta";
 
     private const int DefaultMaxText = 64 * 1024;
