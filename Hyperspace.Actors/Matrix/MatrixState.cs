@@ -23,7 +23,7 @@ internal sealed class MatrixState : IDisposable
     private readonly MatrixModel _model;
     private readonly MatrixEviction _eviction;
     private readonly OutcomeRanker _outcomes;
-    private readonly MatrixRanker _ranker;
+    private readonly SearchResultRanker _ranker;
     private readonly RecentSums _recent = new();
     private readonly Dictionary<string, Tally> _predictions = new(StringComparer.Ordinal);
     private Func<string, double> _weightOf;
@@ -45,7 +45,7 @@ internal sealed class MatrixState : IDisposable
         LocalOutcomes = store.LoadOutcomes();
         Index = new CapabilityIndex(store, self);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
-        _ranker = new MatrixRanker(Index, _outcomes);
+        _ranker = new SearchResultRanker(Index, _outcomes);
         var counters = store.LoadCounters();
         _eviction.Shrink();
         store.Commit();
@@ -310,7 +310,7 @@ internal sealed class MatrixState : IDisposable
 
         UpdateWeights();
         var candidates = _ranker.GetCandidates(query, embedded);
-        Fusion = known.Aggregate(Fusion, (fusion, o) => fusion.With(MatrixRanker.GetRanks(candidates, o.Capability, embedded.Count > 0), o.Good));
+        Fusion = known.Aggregate(Fusion, (fusion, o) => fusion.With(SearchResultRanker.GetRanks(candidates, o.Capability, embedded.Count > 0), o.Good));
         for (var i = 0; i < Fusion.Credits.Length; i++)
         {
             Store.PutCounter($"credit-{i}", Fusion.Credits[i]);

@@ -52,13 +52,13 @@ internal sealed class Learner
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
     public string? GetTopRanked(string query) =>
-        MatrixRanker.Order(GetCandidates(query), _fusion.GetBestMixture(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
+        SearchResultRanker.Order(GetCandidates(query), _fusion.GetBestMixture(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
 
     /// <summary>Scores the predictions for a local outcome, and then learns that outcome.</summary>
     public void Learn(BanditRun run)
     {
         var terms = _descriptions.Search(run.Query.Text).Terms;
-        _fusion = _fusion.With(MatrixRanker.GetRanks(GetCandidates(run.Query.Text), run.Tool, withEmbedder: false), run.Ok);
+        _fusion = _fusion.With(SearchResultRanker.GetRanks(GetCandidates(run.Query.Text), run.Tool, withEmbedder: false), run.Ok);
         var outcome = new LocalOutcome(run.Tool, [.. terms], run.Ok);
         Predict(outcome);
         _localOutcomes = _localOutcomes.With(outcome);
@@ -135,7 +135,7 @@ internal sealed class Learner
     private IReadOnlyList<RankerScores> GetCandidates(string query)
     {
         var matches = _descriptions.Search(query);
-        return MatrixRanker.Join(matches.Lexical, matches.Similar, [], _ranker.Rank(matches.Terms));
+        return SearchResultRanker.Join(matches.Lexical, matches.Similar, [], _ranker.Rank(matches.Terms));
     }
 
     private void ApplyReplays(string source, IReadOnlyList<Replay> replays, DateTimeOffset now) =>

@@ -27,12 +27,12 @@ internal sealed class MinScoreEvaluation(ToolQueries data, QuerySplit split, str
     ];
 
     /// <summary>Returns the nDCG@10 of discovery over all tools, and the mean number of tools per result.</summary>
-    public (double Gain, double Answers) Evaluate(MatrixRanker ranker, Mixture mixture)
+    public (double Gain, double Answers) Evaluate(SearchResultRanker ranker, Mixture mixture)
     {
         var (gain, resultCount) = (0.0, 0);
         foreach (var (text, right) in split.HeldOut)
         {
-            var found = new ToolRanking(text, []).Rank(_tools, ranker.Scores(text, mixture, []), ToolCommands.Discover.DefaultMinScore);
+            var found = new ToolMatchScorer(text, []).Rank(_tools, ranker.Scores(text, mixture, []), ToolCommands.Discover.DefaultMinScore);
             var rank = 1 + found.Take(10).TakeWhile(t => t.Definition.Name != right).Count();
             gain += rank <= Math.Min(10, found.Count) ? 1 / Math.Log2(1 + rank) : 0;
             resultCount += found.Count;
@@ -55,7 +55,7 @@ internal sealed class MinScoreEvaluation(ToolQueries data, QuerySplit split, str
                     _tools.Find(t => t.Definition.Name == tool)!,
                     .. random.GetItems([.. _tools.Where(t => t.Definition.Name != tool)], SmallCatalogSize - 1).DistinctBy(t => t.Id),
                 ];
-                var found = new ToolRanking(text, []).Rank(catalog, minScore: minScore);
+                var found = new ToolMatchScorer(text, []).Rank(catalog, minScore: minScore);
                 var hit = found.Any(t => t.Definition.Name == tool) ? 1 : 0;
                 (right, others) = (right + hit, others + found.Count - hit);
             }

@@ -37,7 +37,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         }
 
         var model = new MatrixModel();
-        var ranker = new MatrixRanker(index, new OutcomeRanker(model, Self, _ => 1));
+        var ranker = new SearchResultRanker(index, new OutcomeRanker(model, Self, _ => 1));
         var fusion = Fusion.Initial;
         var figures = new List<Figure>();
         var voted = 0;
@@ -46,7 +46,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             for (; voted < count; voted++)
             {
                 var (text, tool) = _split.Train[voted];
-                fusion = fusion.With(MatrixRanker.GetRanks(ranker.GetCandidates(text, []), $"{Provider}/{tool}", withEmbedder: false), good: true);
+                fusion = fusion.With(SearchResultRanker.GetRanks(ranker.GetCandidates(text, []), $"{Provider}/{tool}", withEmbedder: false), good: true);
                 model.Record(Self, $"{Provider}/{tool}", MatrixTerms.FromText(text), good: true);
             }
 
@@ -58,7 +58,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
 
     public void Dispose() => _store.Dispose();
 
-    private IEnumerable<Figure> Evaluate(MatrixRanker ranker, Mixture mixture, int votes)
+    private IEnumerable<Figure> Evaluate(SearchResultRanker ranker, Mixture mixture, int votes)
     {
         var (gains, hits) = (new double[RankerScores.Length], new double[RankerScores.Length]);
         foreach (var (text, tool) in _split.HeldOut)

@@ -168,10 +168,10 @@ public sealed class CapabilityIndexTests : IDisposable
     [Fact]
     public void Ranker_scores_are_fused_and_failures_lower_the_rank()
     {
-        var scores = MatrixRanker.Join([new("a", 4), new("b", 2)], [new("b", 0.5), new("c", 0.25)], [], [new("c", 0.3), new("a", -0.06)]);
-        Assert.Equal(["c", "b"], MatrixRanker.Order(scores, new Mixture(16, 0)).Select(l => l.Capability));
-        Assert.Equal(["a", "b", "c"], MatrixRanker.Order(scores, new Mixture(0, 0)).Select(l => l.Capability));
-        Assert.Equal([1, 3, 0, 0, 0, 0], MatrixRanker.GetRanks(scores, "a", withEmbedder: false));
+        var scores = SearchResultRanker.Join([new("a", 4), new("b", 2)], [new("b", 0.5), new("c", 0.25)], [], [new("c", 0.3), new("a", -0.06)]);
+        Assert.Equal(["c", "b"], SearchResultRanker.Order(scores, new Mixture(16, 0)).Select(l => l.Capability));
+        Assert.Equal(["a", "b", "c"], SearchResultRanker.Order(scores, new Mixture(0, 0)).Select(l => l.Capability));
+        Assert.Equal([1, 3, 0, 0, 0, 0], SearchResultRanker.GetRanks(scores, "a", withEmbedder: false));
     }
 
     [Fact]

@@ -58,7 +58,7 @@ public class DiscoveryTests
     public void Tool_unrelated_to_the_query_is_not_returned(string query, string? found)
     {
         var tools = FileTools.Select(t => Found(t.Name == "write_file" ? t with { Capabilities = ["filesystem"] } : t)).ToList();
-        var ranked = new ToolRanking(query, []).Rank(tools, minScore: ToolCommands.Discover.DefaultMinScore);
+        var ranked = new ToolMatchScorer(query, []).Rank(tools, minScore: ToolCommands.Discover.DefaultMinScore);
         Assert.Equal(found, ranked.FirstOrDefault()?.Definition.Name);
     }
 
@@ -72,10 +72,10 @@ public class DiscoveryTests
             ["directory_tree"] = new(0.3, 0.4),
         };
         var tools = FileTools.Select(Found).ToList();
-        Assert.Equal([("directory_tree", 0.4)], new ToolRanking("code-review", []).Rank(tools, matches, 0.1).Select(t => (t.Definition.Name, t.Score)));
+        Assert.Equal([("directory_tree", 0.4)], new ToolMatchScorer("code-review", []).Rank(tools, matches, 0.1).Select(t => (t.Definition.Name, t.Score)));
 
         // Both tools match every query word, so the matrix decides the order. Scores must be in descending order.
-        var ranked = new ToolRanking("text file", []).Rank(tools, matches, 0.1);
+        var ranked = new ToolMatchScorer("text file", []).Rank(tools, matches, 0.1);
         Assert.Equal(["write_file", "read_text_file", "directory_tree"], ranked.Select(t => t.Definition.Name));
         Assert.Equal(ranked.Select(t => t.Score).OrderDescending(), ranked.Select(t => t.Score));
     }
@@ -308,5 +308,5 @@ public class DiscoveryTests
     private static PeerCapabilities Of(KeyPair keys, ulong sequence) => CapabilityRecords.Open(Sealed(keys, sequence), Now, out _)!;
 
     private static IReadOnlyList<DiscoveredTool> Rank(string? query, string[] capabilities, params ToolDefinition[] tools) =>
-        new ToolRanking(query, capabilities).Rank([.. tools.Select(t => new DiscoveredTool(new(t.Name), t, "p", 0.5, 0, DiscoveryTiers.Registry))]);
+        new ToolMatchScorer(query, capabilities).Rank([.. tools.Select(t => new DiscoveredTool(new(t.Name), t, "p", 0.5, 0, DiscoveryTiers.Registry))]);
 }

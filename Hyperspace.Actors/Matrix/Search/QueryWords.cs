@@ -2,7 +2,7 @@ namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
 /// Measures how well the words of a query match the words of a capability, on an absolute scale. This shows whether a search result is actually relevant. The
-/// scores from <see cref="MatrixRanker"/> cannot show that, because they are relative to the best result, which may itself be a poor match.
+/// scores from <see cref="SearchResultRanker"/> cannot show that, because they are relative to the best result, which may itself be a poor match.
 /// </summary>
 internal sealed class QueryWords(string query)
 {

@@ -24,7 +24,7 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
 /// Ranks capabilities (such as tools) for a query. The ranking combines how well each description matches the query with how often the capability has succeeded
 /// before.
 /// </summary>
-internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
+internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker learned)
 {
     // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
     private const double OutcomeEvidenceScale = 12;
