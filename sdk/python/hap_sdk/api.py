@@ -239,7 +239,7 @@ class Budget(Record):
 
 
 class Bullet(Record):
-    """A playbook entry: one sentence of advice with its usage counters."""
+    """A playbook entry: one sentence of advice, with counts of how often it was helpful or harmful."""
 
     id: str
     """The bullet ID, which is the same on every peer."""
@@ -411,7 +411,7 @@ class DialledPeer(Record):
 
 
 class Discovery(Record):
-    """The result of tool.discover when explain is true."""
+    """The result of tool.discover when its explain parameter is true."""
 
     tools: List[Tool]
     """The matching tools, best first."""
@@ -422,7 +422,7 @@ class Discovery(Record):
 
 
 class DiscoveryTier(Record):
-    """The statistics for one tier of a tool search."""
+    """The statistics for one source (tier) of a tool search: the local registry, the DHT or gossip."""
 
     tier: str
     """The tier name: "registry", "dht" or "gossip"."""
@@ -756,7 +756,7 @@ class Neighbour(Record):
 
 
 class NotedTask(Record):
-    """Acknowledges a worker's progress report, result or failure."""
+    """The response that confirms receipt of a worker's progress report, result or failure."""
 
     task_id: str
     """The task ID."""
@@ -857,7 +857,7 @@ class PeerReputation(Record):
 
 
 class PlaybookBullets(Record):
-    """A list of playbook bullets."""
+    """A list of playbook entries (bullets)."""
 
     bullets: List[Bullet]
     """The bullets, best first."""
@@ -940,7 +940,7 @@ class RecordedRun(Record):
 
 
 class Replacement(Record):
-    """A group of secrets that were redacted from one field of a run."""
+    """The number of secrets of one kind that were redacted from one field of a run."""
 
     field: str
     """The path of the field, such as steps[0].input."""
@@ -1002,7 +1002,7 @@ class Run(Record):
 
 
 class RunContext(Record):
-    """The learned context for a run."""
+    """The playbook advice, example runs and notes that an agent should use in its next run."""
 
     bullets: List[Bullet]
     """The playbook bullets that are relevant to the input."""
@@ -1063,7 +1063,7 @@ class Session(Record):
 
 
 class Settlement(Record):
-    """A peer's settlement for one round."""
+    """A peer's statement of its net debts with other peers for one settlement period (round)."""
 
     peer_id: str
     """The ID of the peer that issued the settlement."""
@@ -1076,7 +1076,7 @@ class Settlement(Record):
 
 
 class SettlementLine(Record):
-    """The net debt between the issuer of a settlement and one counterparty."""
+    """One line of a settlement statement: the net debt between the peer that issued the statement and one other peer."""
 
     counterparty: str
     """The peer ID of the counterparty."""
@@ -1089,7 +1089,7 @@ class SettlementLine(Record):
 
 
 class SettlementPair(Record):
-    """A comparison of two peers' settlements with each other for one round."""
+    """A comparison of two peers' statements of the debt between them, for one settlement period (round)."""
 
     round: str
     """The round ID."""
@@ -1121,7 +1121,7 @@ class Settlements(Record):
 
 
 class SkippedEvents(Record):
-    """The journal events of one type that this version does not recognize."""
+    """The number of journal events of one type that were skipped because this software version does not recognize the type."""
 
     manifest: str
     """The event type (the manifest in the journal)."""

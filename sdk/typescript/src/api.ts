@@ -138,13 +138,13 @@ export type Method = keyof typeof methods
 /** The peer's API methods, grouped by namespace. */
 export interface Api {
   bridge: {
-    /** Returns the card of an A2A agent announced by any peer. To identify the announcing peer, use the provider field of the result, not the contents of the card. */
+    /** Returns the card of an A2A agent announced by any peer. The provider field of the result identifies the peer that announced the agent. Do not rely on the card's contents for that information. */
     agentCard(params: BridgeAgentCardParams, options?: CallOptions): Promise<AgentCard>
-    /** Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. The agent needs no changes. The agent card is published unmodified, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent. */
+    /** Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. An existing agent works without modification. The agent card is published as is, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent. */
     announceA2AAgent(params: BridgeAnnounceA2AAgentParams, options?: CallOptions): Promise<AnnouncedAgent>
-    /** Registers an MCP server and offers the tools listed in the tools parameter to the network. If tools is omitted, nothing is offered, and the result lists the available tools. Returns after the server has started, which takes longer if the server must be downloaded first. */
+    /** Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has started. Startup takes longer if the server must be downloaded first. */
     registerMCPServer(params: BridgeRegisterMCPServerParams, options?: CallOptions): Promise<BridgedTools>
-    /** Pays a server that requires an MPP payment (HTTP 402), and returns the paid response. Requests url if set, and otherwise resends the session's last unpaid request. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget. */
+    /** Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response. If the url parameter is set, that URL is requested. Otherwise, this method resends the session's last request that required a payment but was not paid. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget. */
     settleMPP(params: BridgeSettleMPPParams, options?: CallOptions): Promise<Fetched>
   }
   dashboard: {
@@ -164,53 +164,53 @@ export interface Api {
     check(params: GuardCheckParams, options?: CallOptions): Promise<GuardVerdict>
   }
   learning: {
-    /** Returns playbook bullets, example runs and notes to use in the next run, and follows the task type. Pass the returned contextId to selfImproving.recordTrajectory so that the context is credited with the run's outcome. */
+    /** Returns playbook advice, example runs and notes to use in the next run. Also subscribes this peer to the task type. Pass the returned contextId to selfImproving.recordTrajectory, so that this peer can learn whether the advice and examples helped. */
     context(params: LearningContextParams, options?: CallOptions): Promise<RunContext>
-    /** Follows a task type, so that this peer receives its runs. The subscription persists across restarts. */
+    /** Subscribes this peer to a task type, so that it receives other peers' runs of that type. The subscription persists across restarts. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
     /** Returns the playbook of a task type, which contains the advice learned from earlier runs. */
     playbook(params: LearningPlaybookParams, options?: CallOptions): Promise<PlaybookBullets>
-    /** Adds insights from a run to the playbook of a task type. Returns the bullets that were added or reinforced. */
+    /** Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) that were added or reinforced. */
     reflect(params: LearningReflectParams, options?: CallOptions): Promise<PlaybookBullets>
-    /** Lists the task types that this peer or its connected peers follow, best match first. */
+    /** Lists the task types that this peer or its connected peers subscribe to. The types that best match the query come first. */
     taskTypes(params?: LearningTaskTypesParams, options?: CallOptions): Promise<KnownTaskType[]>
   }
   ledger: {
-    /** Audits the ledger by recomputing it from the payments journal. Verifies every entry, balance and closed round, checks that each currency sums to zero, and compares the ledger with each channel's own state. */
+    /** Audits the ledger by recomputing it from the payments journal. Verifies every entry, every balance and every closed settlement round. Also checks that the balances in each currency sum to zero, and that the ledger agrees with the state of each payment channel. */
     audit(params?: LedgerAuditParams, options?: CallOptions): Promise<Audit>
     /** Lists the balances of ledger accounts. Debits are positive and credits are negative. The balances of all accounts in a currency sum to zero. */
     balances(params?: LedgerBalancesParams, options?: CallOptions): Promise<AccountBalances>
-    /** Closes and publishes the current settlement round immediately. Rounds also close automatically at the end of their period. */
+    /** Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically on a schedule. */
     closeRound(params?: Record<string, never>, options?: CallOptions): Promise<Settlement>
-    /** Returns the credit that another peer has left with this peer, per currency. Debts in both directions are netted. The same figures are reported to the other peer. */
+    /** Returns the remaining credit that this peer extends to another peer, per currency. Any amount that this peer owes is deducted from the other peer's debt. The other peer is shown the same figures. */
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
     /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
-    /** Sets another peer's credit limit, which is the amount that it may owe this peer without an escrow. The deposits of existing channels are not affected. */
+    /** Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The deposits of existing channels are not affected. */
     limit(params: LedgerLimitParams, options?: CallOptions): Promise<Credit[]>
     /** Records a payment that this peer made outside a payment channel. The payment reduces this peer's debt. */
     paid(params: LedgerPaidParams, options?: CallOptions): Promise<Credit[]>
-    /** Records a payment that this peer received outside a payment channel. The payment reduces the other peer's debt. */
+    /** Records a payment that this peer received outside a payment channel. The payment reduces the payer's debt to this peer. */
     received(params: LedgerReceivedParams, options?: CallOptions): Promise<Credit[]>
-    /** Lists the settlements of this peer and those received from other peers, and reports whether they agree. */
+    /** Lists the settlements that this peer issued or received. A settlement is a peer's statement of its net debts with other peers for one period (round). The result also shows whether the two sides of each debt report the same amount. */
     settlements(params?: LedgerSettlementsParams, options?: CallOptions): Promise<Settlements>
     /** Returns the statement of a ledger account, oldest line first, with a running balance. */
     statement(params: LedgerStatementParams, options?: CallOptions): Promise<AccountStatement>
   }
   matrix: {
-    /** Votes on a search result. The vote is gossiped to all peers and affects their rankings as well as this peer's. A vote on one of this peer's own capabilities counts only on this peer. */
+    /** Votes on a search result. The vote is gossiped and affects the search rankings of all peers, including this one. A vote for or against this peer's own tool, skill or agent affects only this peer's rankings. */
     feedback(params: MatrixFeedbackParams, options?: CallOptions): Promise<Feedback>
     /** Publishes the description of a skill or agent of this peer, so that other peers can find it. */
     register(params: MatrixRegisterParams, options?: CallOptions): Promise<CapabilityName>
-    /** Searches all tools, skills and agents known to this peer. Results are ranked by matching words, similar spelling, and outcomes reported across the network for similar tasks. */
+    /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. */
     search(params: MatrixSearchParams, options?: CallOptions): Promise<Hit[]>
     /** Withdraws a skill or agent that this peer registered with matrix.register. */
     unregister(params: MatrixUnregisterParams, options?: CallOptions): Promise<CapabilityName>
   }
   memory: {
-    /** Exports your notes, newest first, optionally with the encryption key for private notes. */
+    /** Exports your notes, newest first. The export can also include the encryption key for your private notes. */
     export(params?: MemoryExportParams, options?: CallOptions): Promise<ExportedMemories>
-    /** Permanently deletes your notes from all peers. Pass exactly one of id, sessionId and all. */
+    /** Permanently deletes your notes from all peers. Pass exactly one of the parameters "id", "sessionId" and "all". */
     forget(params?: MemoryForgetParams, options?: CallOptions): Promise<ForgottenMemories>
     /** Returns one of your notes, or a shared note, by ID. */
     get(params: MemoryGetParams, options?: CallOptions): Promise<KeptMemory>
@@ -218,11 +218,11 @@ export interface Api {
     list(params?: MemoryListParams, options?: CallOptions): Promise<KeptMemory[]>
     /** Searches notes by content and returns the best matches first. */
     recall(params: MemoryRecallParams, options?: CallOptions): Promise<RecalledMemory[]>
-    /** Restores your notes from their replicas after this peer has lost its data. The peer must use its original identity. Restoring private notes also requires their encryption key. */
+    /** Restores your notes from the copies that other peers store, after this peer has lost its data. This peer must still use its original identity. Restoring private notes also requires their encryption key. */
     restore(params?: MemoryRestoreParams, options?: CallOptions): Promise<RestoredMemories>
     /** Returns statistics about the notes and replicas that this peer stores. */
     status(params?: Record<string, never>, options?: CallOptions): Promise<MemoryState>
-    /** Stores a note in the distributed memory. Returns after two other peers have written the note to disk, or all available peers if there are fewer. The copies field of the result is the number of replicas, including this peer. */
+    /** Stores a note in the distributed memory. Returns after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available ones. The "copies" field of the result is the number of peers that store the note, including this peer. */
     store(params: MemoryStoreParams, options?: CallOptions): Promise<StoredMemory>
   }
   micropayments: {
@@ -233,24 +233,24 @@ export interface Api {
       get(params: MicropaymentsChannelGetParams, options?: CallOptions): Promise<Channel>
       /** Lists the channels in which this peer is the payer or the payee. */
       list(params?: Record<string, never>, options?: CallOptions): Promise<Channel[]>
-      /** Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a channel is already open, for example after a paid call, returns that channel and increases its deposit as needed to make the budget available. */
+      /** Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a channel is already open, for example after a paid call, that channel is returned. Its deposit is increased if it does not cover the requested budget. */
       open(params: MicropaymentsChannelOpenParams, options?: CallOptions): Promise<Channel>
       /** Pays the payee over an open channel. The payment counts as spent as soon as the payee accepts it. If sessionId is set, the payment must fit within that session's budget. */
       pay(params: MicropaymentsChannelPayParams, options?: CallOptions): Promise<ChannelPayment>
       /** Increases the deposit of an open channel. */
       topUp(params: MicropaymentsChannelTopUpParams, options?: CallOptions): Promise<Channel>
-      /** Moves a channel to another chain. Closes the channel, then opens a channel to the same payee on the target chain with a deposit equal to the refund. The wallet must already hold that amount on the target chain. The transfer resumes after a restart. */
+      /** Moves a payment channel to another chain. Closes the channel, then opens a new channel to the same payee on the target chain. The new deposit equals the unspent deposit of the closed channel. This peer's wallet must already hold that amount on the target chain. If this peer restarts, the transfer resumes automatically. */
       transfer(params: MicropaymentsChannelTransferParams, options?: CallOptions): Promise<ChannelTransfer>
       /** Returns the status of a transfer started by micropayments.channel.transfer. */
       transferred(params: MicropaymentsChannelTransferredParams, options?: CallOptions): Promise<ChannelTransfer>
     }
-    /** Sends an HTTP request and, if the server responds with 402 Payment Required, pays from the session's budget. Supports MPP evm/charge and x402 v2 exact on a configured chain, and MPP stripe/charge with the configured card. Redirects are not followed. */
+    /** Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments require a configured chain, and use the Machine Payments Protocol (MPP) method "evm/charge" or the x402 v2 scheme "exact". Card payments require a configured card, and use the MPP method "stripe/charge". Redirects are not followed. */
     fetch(params: MicropaymentsFetchParams, options?: CallOptions): Promise<Fetched>
   }
   node: {
     /** Connects to a peer. */
     connect(params: NodeConnectParams, options?: CallOptions): Promise<DialledPeer>
-    /** Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and chains. Takes up to five seconds. */
+    /** Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and blockchains. Takes up to five seconds. */
     diagnose(params?: Record<string, never>, options?: CallOptions): Promise<Diagnosis>
     /** Returns the health of this peer and each of its components. GET /healthz returns the same information without authentication. */
     health(params?: Record<string, never>, options?: CallOptions): Promise<Health>
@@ -260,9 +260,9 @@ export interface Api {
     neighbours(params?: Record<string, never>, options?: CallOptions): Promise<Neighbour[]>
     /** Lists the connected peers. */
     peers(params?: Record<string, never>, options?: CallOptions): Promise<ConnectedPeer[]>
-    /** Stops the peer gracefully. Running operations are canceled, and are resumed or settled after the next start. */
+    /** Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or settles their payments. */
     stop(params?: Record<string, never>, options?: CallOptions): Promise<StoppingPeer>
-    /** Returns recent events on this peer. Over /ws or in an NDJSON response, later events follow as node.events notifications until the connection closes. A slow client receives the latest events and the number of dropped events. */
+    /** Returns recent events on this peer. Over the WebSocket (/ws) or in an NDJSON response, new events then arrive as node.events notifications until the connection closes. If the client reads too slowly, older events are dropped, and the client is told how many it missed. */
     watch(params?: Record<string, never>, options?: CallOptions): Promise<PeerEvents>
   }
   recursive: {
@@ -276,21 +276,21 @@ export interface Api {
     get(params: RecursiveGetParams, options?: CallOptions): Promise<TaskResult>
     /** Lists this peer's tasks, newest first. */
     list(params?: RecursiveListParams, options?: CallOptions): Promise<ListedTask[]>
-    /** Creates a plan for a task from the known workers, using the model configured with hyperspace start --planner. Nothing is executed or paid. Review the plan, then pass it to recursive.run. */
+    /** Creates a plan that divides a task among the known workers. A language model writes the plan. Select that model with the --planner option of hyperspace start. Nothing is executed or paid. Review the plan, then pass it to recursive.run. */
     plan(params: RecursivePlanParams, options?: CallOptions): Promise<TaskPlan>
     /** Reports progress on a task assigned to you. */
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
-    /** Delegates a task to the best available worker for its type, or executes a plan step by step. Returns when the task ends, unless wait is false. Over the WebSocket, recursive.progress notifications report progress during the wait. The total cost, including subtasks, never exceeds the budget. */
+    /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
     run(params: RecursiveRunParams, options?: CallOptions): Promise<TaskResult>
-    /** Registers the caller as a worker for a task type while this WebSocket is open. Any peer can send tasks. Each task arrives as a recursive.task notification. Respond with recursive.complete or recursive.fail. If the connection drops, call this method again within one minute to receive your unfinished tasks again. */
+    /** Registers the caller as a worker for a task type while this WebSocket is open. Any peer can send tasks. Each task arrives as a recursive.task notification. Respond with recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered again. */
     serve(params: RecursiveServeParams, options?: CallOptions): Promise<ServedTaskType>
   }
   reputation: {
     /** Returns a peer's reputation together with the evidence behind it. */
     explain(params: ReputationExplainParams, options?: CallOptions): Promise<PeerReputation>
-    /** Returns a peer's reputation as a provider, and the weight that this peer gives to its shared experience. */
+    /** Returns another peer's reputation as a tool provider. Also returns how much this peer trusts the run outcomes that the other peer shares. */
     get(params: ReputationGetParams, options?: CallOptions): Promise<PeerReputation>
-    /** Rates a peer's service. Pass exactly one of peerId, sessionId and requestId. If a payment receipt exists, the rating is also gossiped to other peers. */
+    /** Rates another peer's service. Pass exactly one of peerId, sessionId and requestId. If this peer has a payment receipt from the rated peer, the rating is also gossiped to the network. */
     rate(params: ReputationRateParams, options?: CallOptions): Promise<RatedPeers>
   }
   rpc: {
@@ -298,15 +298,15 @@ export interface Api {
     discover(params?: Record<string, never>, options?: CallOptions): Promise<unknown>
   }
   selfImproving: {
-    /** Suggests goals to practice next, most valuable first. The suggested goals succeed only some of the time. */
+    /** Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes fail. */
     curriculum(params: SelfImprovingCurriculumParams, options?: CallOptions): Promise<PracticeGoal[]>
-    /** Returns a run by its trajectory ID. If the stored run is truncated and full is true, fetches the complete run from its author or a connected peer. */
+    /** Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true to fetch the complete run from its author or from a connected peer. */
     get(params: SelfImprovingGetParams, options?: CallOptions): Promise<Run>
     /** Previews the data that selfImproving.recordTrajectory would share, without recording anything. Returns the redacted run and a list of the redactions. */
     preview(params: SelfImprovingPreviewParams, options?: CallOptions): Promise<RunPreview>
     /** Returns the best known runs of a task type, ordered by similarity to the input. */
     query(params: SelfImprovingQueryParams, options?: CallOptions): Promise<Run[]>
-    /** Records a run (trajectory) and gossips it to every peer that follows its task type. */
+    /** Records a run (trajectory) and gossips it to every peer that follows the run's task type. */
     recordTrajectory(params: SelfImprovingRecordTrajectoryParams, options?: CallOptions): Promise<RecordedRun>
   }
   state: {
@@ -320,17 +320,17 @@ export interface Api {
     list(params?: StateListParams, options?: CallOptions): Promise<ListedSession[]>
   }
   tool: {
-    /** Searches for tools in three tiers: the local registry, then the DHT, then gossip. */
+    /** Searches for tools in three sources (tiers), in order: the local registry, the DHT and gossip. */
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
-    /** Calls a local or remote tool and charges the session's budget. Without maxPrice, the call pays at most the price that tool.discover last returned or that this peer last paid for the tool. The call fails with PRICE_CHANGED if the price is higher, or with PAYMENT_REQUIRED if no price was quoted. In both cases, nothing is paid. */
+    /** Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. */
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
     /** Lists the tools that this peer offers. */
     list(params?: Record<string, never>, options?: CallOptions): Promise<Tool[]>
-    /** Changes the price of a tool of this peer, leaving the rest of its definition unchanged. A call that relies on a previously agreed lower price fails with PRICE_CHANGED, and nothing is paid. */
+    /** Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. A caller that agreed to an earlier, lower price gets the error PRICE_CHANGED and pays nothing. */
     price(params: ToolPriceParams, options?: CallOptions): Promise<ToolName>
     /** Registers a tool on this peer and offers it to the network. Replaces any tool with the same name. */
     register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolName>
-    /** Calls a local or remote streaming tool, and prepays for tokens from the session's budget as the stream proceeds. Over /ws or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields streamId, texts, total and cost. Otherwise, up to 1 MiB of tokens is collected in the content field of the result. The stream is aborted if the client reads too slowly. */
+    /** Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws) or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields "streamId", "texts", "total" and "cost". Otherwise, up to 1 MiB of tokens is collected in the "content" field of the result. The stream is aborted if the client reads too slowly. */
     stream(params: ToolStreamParams, options?: CallOptions): Promise<StreamResult>
     /** Unregisters a tool of this peer and withdraws it from the network. */
     unregister(params: ToolUnregisterParams, options?: CallOptions): Promise<ToolName>
@@ -1285,7 +1285,7 @@ export interface Budget {
   currency: string
 }
 
-/** A playbook entry: one sentence of advice with its usage counters. */
+/** A playbook entry: one sentence of advice, with counts of how often it was helpful or harmful. */
 export interface Bullet {
   /** The bullet ID, which is the same on every peer. */
   id: string
@@ -1445,7 +1445,7 @@ export interface DialledPeer {
   peerId: string
 }
 
-/** The result of tool.discover when explain is true. */
+/** The result of tool.discover when its explain parameter is true. */
 export interface Discovery {
   /** The matching tools, best first. */
   tools: Tool[]
@@ -1455,7 +1455,7 @@ export interface Discovery {
   tiers: DiscoveryTier[]
 }
 
-/** The statistics for one tier of a tool search. */
+/** The statistics for one source (tier) of a tool search: the local registry, the DHT or gossip. */
 export interface DiscoveryTier {
   /** The tier name: "registry", "dht" or "gossip". */
   tier: string
@@ -1763,7 +1763,7 @@ export interface Neighbour {
   agentVersion: string | null
 }
 
-/** Acknowledges a worker's progress report, result or failure. */
+/** The response that confirms receipt of a worker's progress report, result or failure. */
 export interface NotedTask {
   /** The task ID. */
   taskId: string
@@ -1857,7 +1857,7 @@ export interface PeerReputation {
   reasons?: ReputationReason[]
 }
 
-/** A list of playbook bullets. */
+/** A list of playbook entries (bullets). */
 export interface PlaybookBullets {
   /** The bullets, best first. */
   bullets: Bullet[]
@@ -1931,7 +1931,7 @@ export interface RecordedRun {
   trajectoryId: string
 }
 
-/** A group of secrets that were redacted from one field of a run. */
+/** The number of secrets of one kind that were redacted from one field of a run. */
 export interface Replacement {
   /** The path of the field, such as steps[0].input. */
   field: string
@@ -1989,7 +1989,7 @@ export interface Run {
   full?: boolean
 }
 
-/** The learned context for a run. */
+/** The playbook advice, example runs and notes that an agent should use in its next run. */
 export interface RunContext {
   /** The playbook bullets that are relevant to the input. */
   bullets: Bullet[]
@@ -2045,7 +2045,7 @@ export interface Session {
   trace: TraceStep[]
 }
 
-/** A peer's settlement for one round. */
+/** A peer's statement of its net debts with other peers for one settlement period (round). */
 export interface Settlement {
   /** The ID of the peer that issued the settlement. */
   peerId: string
@@ -2057,7 +2057,7 @@ export interface Settlement {
   lines: SettlementLine[]
 }
 
-/** The net debt between the issuer of a settlement and one counterparty. */
+/** One line of a settlement statement: the net debt between the peer that issued the statement and one other peer. */
 export interface SettlementLine {
   /** The peer ID of the counterparty. */
   counterparty: string
@@ -2069,7 +2069,7 @@ export interface SettlementLine {
   position: number | string
 }
 
-/** A comparison of two peers' settlements with each other for one round. */
+/** A comparison of two peers' statements of the debt between them, for one settlement period (round). */
 export interface SettlementPair {
   /** The round ID. */
   round: string
@@ -2099,7 +2099,7 @@ export interface Settlements {
   pairs: SettlementPair[]
 }
 
-/** The journal events of one type that this version does not recognize. */
+/** The number of journal events of one type that were skipped because this software version does not recognize the type. */
 export interface SkippedEvents {
   /** The event type (the manifest in the journal). */
   manifest: string

@@ -23,8 +23,8 @@ class BridgeMethods(Methods):
     """bridge.*"""
 
     async def agent_card(self, tool_id: str) -> api.AgentCard:
-        """Returns the card of an A2A agent announced by any peer. To identify the announcing peer, use the provider field of the result,
-        not the contents of the card.
+        """Returns the card of an A2A agent announced by any peer. The provider field of the result identifies the peer that announced
+        the agent. Do not rely on the card's contents for that information.
 
         tool_id: The agent's tool ID, as returned by tool.discover or matrix.search.
         """
@@ -40,9 +40,9 @@ class BridgeMethods(Methods):
         capabilities: Optional[Sequence[str]] = None,
         headers: Optional[Mapping[str, str]] = None,
     ) -> api.AnnouncedAgent:
-        """Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. The
-        agent needs no changes. The agent card is published unmodified, so it must not contain secrets. Announcing the same agent
-        again replaces the previous announcement. Use tool.unregister to withdraw the agent.
+        """Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. An
+        existing agent works without modification. The agent card is published as is, so it must not contain secrets. Announcing the
+        same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent.
 
         agent_card: The agent card (A2A 1.0 or 0.3), the URL of the card, or the URL of the agent. If the card contains no endpoint
             address, the agent can be discovered but not called.
@@ -70,9 +70,9 @@ class BridgeMethods(Methods):
         start_timeout_ms: Optional[int] = None,
         stateless: Optional[bool] = None,
     ) -> api.BridgedTools:
-        """Registers an MCP server and offers the tools listed in the tools parameter to the network. If tools is omitted, nothing is
-        offered, and the result lists the available tools. Returns after the server has started, which takes longer if the server must
-        be downloaded first.
+        """Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that
+        parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has
+        started. Startup takes longer if the server must be downloaded first.
 
         url: The server address: stdio://COMMAND, or an http:// or https:// URL.
         args: The command-line arguments for a stdio server.
@@ -115,9 +115,10 @@ class BridgeMethods(Methods):
         timeout_ms: Optional[int] = None,
         idempotency_key: Optional[str] = None,
     ) -> api.Fetched:
-        """Pays a server that requires an MPP payment (HTTP 402), and returns the paid response. Requests url if set, and otherwise
-        resends the session's last unpaid request. As with micropayments.fetch, the payment is made on a configured chain or by card,
-        within the session's budget.
+        """Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response.
+        If the url parameter is set, that URL is requested. Otherwise, this method resends the session's last request that required a
+        payment but was not paid. As with micropayments.fetch, the payment is made on a configured chain or by card, within the
+        session's budget.
 
         session_id: The ID of the session to charge.
         amount: The maximum amount to pay. The server is paid the price that it requests. If that price exceeds this amount, nothing is
@@ -198,8 +199,8 @@ class LearningMethods(Methods):
         session_id: Optional[str] = None,
         notes: Optional[Literal["mine", "network", "none"]] = None,
     ) -> api.RunContext:
-        """Returns playbook bullets, example runs and notes to use in the next run, and follows the task type. Pass the returned
-        context_id to self_improving.record_trajectory so that the context is credited with the run's outcome.
+        """Returns playbook advice, example runs and notes to use in the next run. Also subscribes this peer to the task type. Pass the
+        returned context_id to self_improving.record_trajectory, so that this peer can learn whether the advice and examples helped.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         input: The input of the next run.
@@ -221,7 +222,8 @@ class LearningMethods(Methods):
         return await self._caller.call("learning.context", params, api.RunContext)
 
     async def follow(self, task_type: str) -> api.FollowedTaskType:
-        """Follows a task type, so that this peer receives its runs. The subscription persists across restarts.
+        """Subscribes this peer to a task type, so that it receives other peers' runs of that type. The subscription persists across
+        restarts.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         """
@@ -244,7 +246,7 @@ class LearningMethods(Methods):
         execution: Any = None,
         task_type: Optional[str] = None,
     ) -> api.PlaybookBullets:
-        """Adds insights from a run to the playbook of a task type. Returns the bullets that were added or reinforced.
+        """Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) that were added or reinforced.
 
         outcome: The outcome of the run.
         insights: The lessons learned from the run, one sentence each.
@@ -255,7 +257,7 @@ class LearningMethods(Methods):
         return await self._caller.call("learning.reflect", params, api.PlaybookBullets)
 
     async def task_types(self, *, query: Optional[str] = None, limit: Optional[int] = None) -> List[api.KnownTaskType]:
-        """Lists the task types that this peer or its connected peers follow, best match first.
+        """Lists the task types that this peer or its connected peers subscribe to. The types that best match the query come first.
 
         query: A natural-language description of the task. If omitted, all task types match.
         limit: The maximum number of task types to return. Default: 100.
@@ -268,8 +270,9 @@ class LedgerMethods(Methods):
     """ledger.*"""
 
     async def audit(self, *, account: Optional[str] = None) -> api.Audit:
-        """Audits the ledger by recomputing it from the payments journal. Verifies every entry, balance and closed round, checks that
-        each currency sums to zero, and compares the ledger with each channel's own state.
+        """Audits the ledger by recomputing it from the payments journal. Verifies every entry, every balance and every closed settlement
+        round. Also checks that the balances in each currency sum to zero, and that the ledger agrees with the state of each payment
+        channel.
 
         account: Audits only the lines and balance of this account.
         """
@@ -295,12 +298,13 @@ class LedgerMethods(Methods):
         return await self._caller.call("ledger.balances", params, api.AccountBalances)
 
     async def close_round(self) -> api.Settlement:
-        """Closes and publishes the current settlement round immediately. Rounds also close automatically at the end of their period."""
+        """Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period.
+        Rounds also end automatically on a schedule."""
         return await self._caller.call("ledger.closeRound", {}, api.Settlement)
 
     async def credit(self, peer: str) -> List[api.Credit]:
-        """Returns the credit that another peer has left with this peer, per currency. Debts in both directions are netted. The same
-        figures are reported to the other peer.
+        """Returns the remaining credit that this peer extends to another peer, per currency. Any amount that this peer owes is deducted
+        from the other peer's debt. The other peer is shown the same figures.
 
         peer: The ID of the other peer.
         """
@@ -325,8 +329,8 @@ class LedgerMethods(Methods):
         return await self._caller.call("ledger.income", params, api.Income)
 
     async def limit(self, peer: str, *, limit: Optional[api.Amount] = None, currency: Optional[str] = None) -> List[api.Credit]:
-        """Sets another peer's credit limit, which is the amount that it may owe this peer without an escrow. The deposits of existing
-        channels are not affected.
+        """Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The
+        deposits of existing channels are not affected.
 
         peer: The ID of the other peer.
         limit: The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies.
@@ -364,7 +368,7 @@ class LedgerMethods(Methods):
         reference: Optional[str] = None,
         memo: Optional[str] = None,
     ) -> List[api.Credit]:
-        """Records a payment that this peer received outside a payment channel. The payment reduces the other peer's debt.
+        """Records a payment that this peer received outside a payment channel. The payment reduces the payer's debt to this peer.
 
         peer: The ID of the peer that paid.
         amount: The amount received.
@@ -376,7 +380,8 @@ class LedgerMethods(Methods):
         return await self._caller.call("ledger.received", params, api.Credit)
 
     async def settlements(self, *, round: Optional[str] = None) -> api.Settlements:
-        """Lists the settlements of this peer and those received from other peers, and reports whether they agree.
+        """Lists the settlements that this peer issued or received. A settlement is a peer's statement of its net debts with other peers
+        for one period (round). The result also shows whether the two sides of each debt report the same amount.
 
         round: Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.
         """
@@ -413,8 +418,8 @@ class MatrixMethods(Methods):
         id: Optional[str] = None,
         query: Optional[str] = None,
     ) -> api.Feedback:
-        """Votes on a search result. The vote is gossiped to all peers and affects their rankings as well as this peer's. A vote on one
-        of this peer's own capabilities counts only on this peer.
+        """Votes on a search result. The vote is gossiped and affects the search rankings of all peers, including this one. A vote for or
+        against this peer's own tool, skill or agent affects only this peer's rankings.
 
         vote: The vote: 1 if the result was useful, or -1 if it was not.
         id: The capability ID, as returned by matrix.search. Pass either id or result.
@@ -444,8 +449,8 @@ class MatrixMethods(Methods):
         return await self._caller.call("matrix.register", params, api.CapabilityName)
 
     async def search(self, query: str, *, types: Optional[Sequence[str]] = None, limit: Optional[int] = None) -> List[api.Hit]:
-        """Searches all tools, skills and agents known to this peer. Results are ranked by matching words, similar spelling, and outcomes
-        reported across the network for similar tasks.
+        """Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and
+        how well each result worked for similar tasks across the network.
 
         query: A natural-language description of the task.
         types: The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.
@@ -474,7 +479,7 @@ class MemoryMethods(Methods):
         limit: Optional[int] = None,
         with_key: Optional[bool] = None,
     ) -> api.ExportedMemories:
-        """Exports your notes, newest first, optionally with the encryption key for private notes.
+        """Exports your notes, newest first. The export can also include the encryption key for your private notes.
 
         before: The pagination cursor: the ID of the last note on the previous page.
         limit: The maximum number of notes to return. Default: 1000.
@@ -490,7 +495,7 @@ class MemoryMethods(Methods):
         session_id: Optional[str] = None,
         all: Optional[bool] = None,
     ) -> api.ForgottenMemories:
-        """Permanently deletes your notes from all peers. Pass exactly one of id, session_id and all.
+        """Permanently deletes your notes from all peers. Pass exactly one of the parameters "id", "session_id" and "all".
 
         id: The ID of the note to delete.
         session_id: The ID of the session whose notes to delete.
@@ -549,8 +554,8 @@ class MemoryMethods(Methods):
         return await self._caller.call("memory.recall", params, api.RecalledMemory)
 
     async def restore(self, *, key: Optional[str] = None) -> api.RestoredMemories:
-        """Restores your notes from their replicas after this peer has lost its data. The peer must use its original identity. Restoring
-        private notes also requires their encryption key.
+        """Restores your notes from the copies that other peers store, after this peer has lost its data. This peer must still use its
+        original identity. Restoring private notes also requires their encryption key.
 
         key: The encryption key for private notes, as returned by memory.export. Defaults to this peer's current key.
         """
@@ -571,8 +576,9 @@ class MemoryMethods(Methods):
         expires_at: Optional[str] = None,
         replaces: Optional[str] = None,
     ) -> api.StoredMemory:
-        """Stores a note in the distributed memory. Returns after two other peers have written the note to disk, or all available peers
-        if there are fewer. The copies field of the result is the number of replicas, including this peer.
+        """Stores a note in the distributed memory. Returns after two other peers have written the note to disk. If fewer than two other
+        peers are available, waits only for the available ones. The "copies" field of the result is the number of peers that store the
+        note, including this peer.
 
         content: The content of the note. A value that is not a string is stored as JSON text.
         session_id: The ID of the session to associate with the note.
@@ -614,9 +620,9 @@ class MicropaymentsMethods(PayingClientMixin, Methods):
         idempotency_key: Optional[str] = None,
         timeout_ms: Optional[int] = None,
     ) -> api.Fetched:
-        """Sends an HTTP request and, if the server responds with 402 Payment Required, pays from the session's budget. Supports MPP
-        evm/charge and x402 v2 exact on a configured chain, and MPP stripe/charge with the configured card. Redirects are not
-        followed.
+        """Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments
+        require a configured chain, and use the Machine Payments Protocol (MPP) method "evm/charge" or the x402 v2 scheme "exact".
+        Card payments require a configured card, and use the MPP method "stripe/charge". Redirects are not followed.
 
         url: The URL to request. Payments require an https:// URL, or an http:// URL on this machine.
         session_id: The ID of the session to charge.
@@ -668,8 +674,8 @@ class MicropaymentsChannelMethods(Methods):
 
     async def open(self, payee: str, budget: api.Amount, *, currency: Optional[str] = None, chain: Optional[int] = None) -> PayChannel:
         """Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a
-        channel is already open, for example after a paid call, returns that channel and increases its deposit as needed to make the
-        budget available.
+        channel is already open, for example after a paid call, that channel is returned. Its deposit is increased if it does not
+        cover the requested budget.
 
         payee: The payee's peer ID.
         budget: The amount to make available for payments over the channel.
@@ -710,9 +716,9 @@ class MicropaymentsChannelMethods(Methods):
         return await self._caller.call("micropayments.channel.topUp", params, PayChannel)
 
     async def transfer(self, channel_id: str, to_chain: int) -> api.ChannelTransfer:
-        """Moves a channel to another chain. Closes the channel, then opens a channel to the same payee on the target chain with a
-        deposit equal to the refund. The wallet must already hold that amount on the target chain. The transfer resumes after a
-        restart.
+        """Moves a payment channel to another chain. Closes the channel, then opens a new channel to the same payee on the target chain.
+        The new deposit equals the unspent deposit of the closed channel. This peer's wallet must already hold that amount on the
+        target chain. If this peer restarts, the transfer resumes automatically.
 
         channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
         to_chain: The EIP-155 ID of the target chain, which must be configured.
@@ -742,7 +748,7 @@ class NodeMethods(Methods):
 
     async def diagnose(self) -> api.Diagnosis:
         """Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and
-        chains. Takes up to five seconds."""
+        blockchains. Takes up to five seconds."""
         return await self._caller.call("node.diagnose", {}, api.Diagnosis)
 
     async def health(self) -> api.Health:
@@ -763,12 +769,14 @@ class NodeMethods(Methods):
         return await self._caller.call("node.peers", {}, api.ConnectedPeer)
 
     async def stop(self) -> api.StoppingPeer:
-        """Stops the peer gracefully. Running operations are canceled, and are resumed or settled after the next start."""
+        """Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or settles their
+        payments."""
         return await self._caller.call("node.stop", {}, api.StoppingPeer)
 
     async def watch(self) -> api.PeerEvents:
-        """Returns recent events on this peer. Over /ws or in an NDJSON response, later events follow as node.events notifications until
-        the connection closes. A slow client receives the latest events and the number of dropped events."""
+        """Returns recent events on this peer. Over the WebSocket (/ws) or in an NDJSON response, new events then arrive as node.events
+        notifications until the connection closes. If the client reads too slowly, older events are dropped, and the client is told
+        how many it missed."""
         return await self._caller.call("node.watch", {}, api.PeerEvents)
 
 
@@ -827,8 +835,8 @@ class RecursiveMethods(ServeMixin, Methods):
         return await self._caller.call("recursive.list", params, api.ListedTask)
 
     async def plan(self, task: Any) -> api.TaskPlan:
-        """Creates a plan for a task from the known workers, using the model configured with hyperspace start --planner. Nothing is
-        executed or paid. Review the plan, then pass it to recursive.run.
+        """Creates a plan that divides a task among the known workers. A language model writes the plan. Select that model with the
+        --planner option of hyperspace start. Nothing is executed or paid. Review the plan, then pass it to recursive.run.
 
         task: The task, as a string or structured data.
         """
@@ -857,9 +865,9 @@ class RecursiveMethods(ServeMixin, Methods):
         share: Optional[bool] = None,
         idempotency_key: Optional[str] = None,
     ) -> api.TaskResult:
-        """Delegates a task to the best available worker for its type, or executes a plan step by step. Returns when the task ends,
-        unless wait is false. Over the WebSocket, recursive.progress notifications report progress during the wait. The total cost,
-        including subtasks, never exceeds the budget.
+        """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task
+        ends, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The
+        total cost, including subtasks, never exceeds the budget.
 
         task: The task, as a string or structured data.
         task_type: The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the
@@ -901,7 +909,8 @@ class ReputationMethods(Methods):
         return await self._caller.call("reputation.explain", params, api.PeerReputation)
 
     async def get(self, peer_id: str) -> api.PeerReputation:
-        """Returns a peer's reputation as a provider, and the weight that this peer gives to its shared experience.
+        """Returns another peer's reputation as a tool provider. Also returns how much this peer trusts the run outcomes that the other
+        peer shares.
 
         peer_id: The ID of the peer to look up.
         """
@@ -916,8 +925,8 @@ class ReputationMethods(Methods):
         session_id: Optional[str] = None,
         request_id: Optional[str] = None,
     ) -> api.RatedPeers:
-        """Rates a peer's service. Pass exactly one of peer_id, session_id and request_id. If a payment receipt exists, the rating is
-        also gossiped to other peers.
+        """Rates another peer's service. Pass exactly one of peer_id, session_id and request_id. If this peer has a payment receipt from
+        the rated peer, the rating is also gossiped to the network.
 
         value: The rating. Negative values are bad, and positive values are good.
         peer_id: The ID of the peer to rate.
@@ -940,7 +949,8 @@ class SelfImprovingMethods(Methods):
     """selfImproving.*"""
 
     async def curriculum(self, task_type: str, *, limit: Optional[int] = None) -> List[api.PracticeGoal]:
-        """Suggests goals to practice next, most valuable first. The suggested goals succeed only some of the time.
+        """Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal
+        sometimes succeed and sometimes fail.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         limit: The maximum number of goals to return. Default: 10.
@@ -949,8 +959,8 @@ class SelfImprovingMethods(Methods):
         return await self._caller.call("selfImproving.curriculum", params, api.PracticeGoal)
 
     async def get(self, task_type: str, trajectory_id: str, *, full: Optional[bool] = None) -> api.Run:
-        """Returns a run by its trajectory ID. If the stored run is truncated and full is true, fetches the complete run from its author
-        or a connected peer.
+        """Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true
+        to fetch the complete run from its author or from a connected peer.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         trajectory_id: The trajectory ID: 64 lowercase hex digits.
@@ -1017,7 +1027,7 @@ class SelfImprovingMethods(Methods):
         context_id: Optional[str] = None,
         repairs: Optional[str] = None,
     ) -> api.RecordedRun:
-        """Records a run (trajectory) and gossips it to every peer that follows its task type.
+        """Records a run (trajectory) and gossips it to every peer that follows the run's task type.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         steps: The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB.
@@ -1135,7 +1145,7 @@ class ToolMethods(Methods):
         timeout_ms: Optional[int] = None,
         explain: Optional[bool] = None,
     ) -> Union[List[api.Tool], api.Discovery]:
-        """Searches for tools in three tiers: the local registry, then the DHT, then gossip.
+        """Searches for tools in three sources (tiers), in order: the local registry, the DHT and gossip.
 
         query: A natural-language description of the task.
         capabilities: The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.
@@ -1173,9 +1183,10 @@ class ToolMethods(Methods):
         timeout_ms: Optional[int] = None,
         folder: Optional[str] = None,
     ) -> api.ToolResult:
-        """Calls a local or remote tool and charges the session's budget. Without max_price, the call pays at most the price that
-        tool.discover last returned or that this peer last paid for the tool. The call fails with PRICE_CHANGED if the price is
-        higher, or with PAYMENT_REQUIRED if no price was quoted. In both cases, nothing is paid.
+        """Calls a local or remote tool and charges the session's budget. The max_price parameter limits the price. If max_price is
+        omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the
+        current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither max_price nor a last
+        known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid.
 
         tool_id: The tool ID, as returned by tool.discover.
         session_id: The ID of the session to charge.
@@ -1204,8 +1215,8 @@ class ToolMethods(Methods):
         return await self._caller.call("tool.list", {}, api.Tool)
 
     async def price(self, name: str, price: api.Amount, *, currency: Optional[str] = None) -> api.ToolName:
-        """Changes the price of a tool of this peer, leaving the rest of its definition unchanged. A call that relies on a previously
-        agreed lower price fails with PRICE_CHANGED, and nothing is paid.
+        """Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. A caller that agreed to an
+        earlier, lower price gets the error PRICE_CHANGED and pays nothing.
 
         name: The tool's name or ID.
         price: The price per call, or per per_tokens tokens for a streaming tool. Use 0 for a free tool.
@@ -1265,9 +1276,10 @@ class ToolMethods(Methods):
         tokens_per_voucher: Optional[int] = None,
         timeout_ms: Optional[int] = None,
     ) -> TokenStream:
-        """Calls a local or remote streaming tool, and prepays for tokens from the session's budget as the stream proceeds. Over /ws or
-        in an NDJSON response, tokens arrive as tool.tokens notifications with the fields stream_id, texts, total and cost. Otherwise,
-        up to 1 MiB of tokens is collected in the content field of the result. The stream is aborted if the client reads too slowly.
+        """Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's
+        budget. Over the WebSocket (/ws) or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields
+        "stream_id", "texts", "total" and "cost". Otherwise, up to 1 MiB of tokens is collected in the "content" field of the result.
+        The stream is aborted if the client reads too slowly.
 
         tool_id: The tool ID, as returned by tool.discover.
         session_id: The ID of the session to charge.
