@@ -25,7 +25,7 @@ internal static class BackgroundCommands
                     var process = await File.ReadAllTextAsync(standby, cancellationToken);
                     throw new CommandException(
                         $"The process that uses {data} is a follower in a cluster. "
-                            + $"It would forward this command to the leader, which would then stop. To stop the follower, terminate process {process}."
+                            + $"A follower forwards commands, so this command would shut down the leader. To stop the follower, terminate process {process}."
                     );
                 }
 
