@@ -96,7 +96,7 @@ internal sealed record ChainState
     /// </summary>
     public ChainDecision Decide(ChainQuery query, ChainQueryResult result, ChainOptions chain, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
     {
-        var poll = new ChainPoll(chain, result, wallet, times, now);
+        var poll = new PendingTransactionPolicy(chain, result, wallet, times, now);
         var state = this;
         var events = new List<IChainEvent>();
         var send = new List<string>();

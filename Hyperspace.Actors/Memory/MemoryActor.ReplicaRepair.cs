@@ -12,7 +12,7 @@ internal sealed partial class MemoryActor
     private const int RetryIntervals = 3;
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromHours(1);
 
-    private readonly ReplicaRepairTracker _repairs;
+    private readonly ReplicaRepairScheduler _repairs;
     private DateTimeOffset _nextExpiry;
 
     private void RegisterRepairHandlers()

@@ -35,7 +35,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         (_services, _replicaHost, _self, _replicaClient) = (services, replicaHost, Self, new ReplicaClient(services.Rpc));
         (_replicator, _network) = (new RecordReplicator(services, _replicaClient), new NetworkRecall(services, _replicaClient));
-        _repairs = new ReplicaRepairTracker(RetryIntervals * services.Options.AnnounceInterval);
+        _repairs = new ReplicaRepairScheduler(RetryIntervals * services.Options.AnnounceInterval);
         _reranker = services.Embedder is { } model
             ? new NoteReranker(model, services.Time, reason =>
                 _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason)

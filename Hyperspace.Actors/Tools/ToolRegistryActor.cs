@@ -88,7 +88,7 @@ internal sealed class ToolRegistryActor : JournaledActor
                 ToolValidation.CreateId(_catalog.Self, t.Definition.Name),
                 t.Definition,
                 _catalog.Self.ToString(),
-                ProviderScore.Unknown,
+                ReputationThreshold.Unknown,
                 1,
                 DiscoveryTiers.Registry
             )),

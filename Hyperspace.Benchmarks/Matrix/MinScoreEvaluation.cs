@@ -32,7 +32,7 @@ internal sealed class MinScoreEvaluation(ToolQueries data, QuerySplit split, str
         var (gain, resultCount) = (0.0, 0);
         foreach (var (text, right) in split.HeldOut)
         {
-            var found = new ToolMatchScorer(text, []).Rank(_tools, ranker.Scores(text, mixture, []), ToolCommands.Discover.DefaultMinScore);
+            var found = new DiscoveredToolRanker(text, []).Rank(_tools, ranker.Scores(text, mixture, []), ToolCommands.Discover.DefaultMinScore);
             var rank = 1 + found.Take(10).TakeWhile(t => t.Definition.Name != right).Count();
             gain += rank <= Math.Min(10, found.Count) ? 1 / Math.Log2(1 + rank) : 0;
             resultCount += found.Count;
@@ -55,7 +55,7 @@ internal sealed class MinScoreEvaluation(ToolQueries data, QuerySplit split, str
                     _tools.Find(t => t.Definition.Name == tool)!,
                     .. random.GetItems([.. _tools.Where(t => t.Definition.Name != tool)], SmallCatalogSize - 1).DistinctBy(t => t.Id),
                 ];
-                var found = new ToolMatchScorer(text, []).Rank(catalog, minScore: minScore);
+                var found = new DiscoveredToolRanker(text, []).Rank(catalog, minScore: minScore);
                 var hit = found.Any(t => t.Definition.Name == tool) ? 1 : 0;
                 (right, others) = (right + hit, others + found.Count - hit);
             }

@@ -15,7 +15,7 @@ public class VnodeMaintenanceTests
     [Fact]
     public void Unavailable_replica_delays_only_its_own_vnode()
     {
-        var (progress, now) = (new ReplicaRepairTracker(Retry), MemoryPeer.Now);
+        var (progress, now) = (new ReplicaRepairScheduler(Retry), MemoryPeer.Now);
         progress.RecordReplication(1, "a b c", isComplete: false, areOnlyRecords: true);
         progress.RecordReplication(2, "a b d", isComplete: false, areOnlyRecords: true);
         var first = progress.Begin([1, 2], GetReplicas, now)!;
@@ -34,7 +34,7 @@ public class VnodeMaintenanceTests
     [Fact]
     public void Record_that_fails_to_replicate_during_a_sync_is_retried()
     {
-        var (progress, now) = (new ReplicaRepairTracker(Retry), MemoryPeer.Now);
+        var (progress, now) = (new ReplicaRepairScheduler(Retry), MemoryPeer.Now);
         var attempt = progress.Begin([1], _ => "a", now)!;
         progress.RecordReplication(1, "a", isComplete: false, areOnlyRecords: false);
         progress.End(attempt, isComplete: true, now);
@@ -44,7 +44,7 @@ public class VnodeMaintenanceTests
     [Fact]
     public void Vnode_is_replicated_again_when_its_replica_set_changes()
     {
-        var (progress, now) = (new ReplicaRepairTracker(Retry), MemoryPeer.Now);
+        var (progress, now) = (new ReplicaRepairScheduler(Retry), MemoryPeer.Now);
         progress.RecordReplication(1, "a b", isComplete: true, areOnlyRecords: true);
         Assert.Null(progress.Begin([1], _ => "a b", now));
         Assert.Equal("a b c", progress.Begin([1], _ => "a b c", now)!.Replicas);

@@ -92,6 +92,6 @@ public class DescribedCapabilityTests
         Assert.Equal(["weather", "sky"], Rank("weather").Select(t => t.Definition.Name));
         Assert.All(Rank("rain"), t => Assert.InRange(t.Score, 0.000001, 1));
 
-        IReadOnlyList<DiscoveredTool> Rank(string query) => new ToolMatchScorer(query, []).Rank(tools, matrix);
+        IReadOnlyList<DiscoveredTool> Rank(string query) => new DiscoveredToolRanker(query, []).Rank(tools, matrix);
     }
 }

@@ -58,7 +58,7 @@ public class DiscoveryTests
     public void Tool_unrelated_to_the_query_is_not_returned(string query, string? found)
     {
         var tools = FileTools.Select(t => Found(t.Name == "write_file" ? t with { Capabilities = ["filesystem"] } : t)).ToList();
-        var ranked = new ToolMatchScorer(query, []).Rank(tools, minScore: ToolCommands.Discover.DefaultMinScore);
+        var ranked = new DiscoveredToolRanker(query, []).Rank(tools, minScore: ToolCommands.Discover.DefaultMinScore);
         Assert.Equal(found, ranked.FirstOrDefault()?.Definition.Name);
     }
 
@@ -72,10 +72,13 @@ public class DiscoveryTests
             ["directory_tree"] = new(0.3, 0.4),
         };
         var tools = FileTools.Select(Found).ToList();
-        Assert.Equal([("directory_tree", 0.4)], new ToolMatchScorer("code-review", []).Rank(tools, matches, 0.1).Select(t => (t.Definition.Name, t.Score)));
+        Assert.Equal(
+            [("directory_tree", 0.4)],
+            new DiscoveredToolRanker("code-review", []).Rank(tools, matches, 0.1).Select(t => (t.Definition.Name, t.Score))
+        );
 
         // Both tools match every query word, so the matrix decides the order. Scores must be in descending order.
-        var ranked = new ToolMatchScorer("text file", []).Rank(tools, matches, 0.1);
+        var ranked = new DiscoveredToolRanker("text file", []).Rank(tools, matches, 0.1);
         Assert.Equal(["write_file", "read_text_file", "directory_tree"], ranked.Select(t => t.Definition.Name));
         Assert.Equal(ranked.Select(t => t.Score).OrderDescending(), ranked.Select(t => t.Score));
     }
@@ -133,7 +136,7 @@ public class DiscoveryTests
     {
         using var keys = KeyPair.Generate();
         var command = new ToolCommands.Discover("compare two text files", [], null, null, 10, TimeSpan.FromSeconds(1)) { MinScore = 0.9 };
-        var (plan, _) = DiscoveryPlan.Create(command, _ => ProviderScore.Unknown);
+        var (plan, _) = DiscoveryPlan.Create(command, _ => ReputationThreshold.Unknown);
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, FileTools);
         Assert.Matches(
             "^4 tools are known, but none matches well enough\\. The closest, (read_text|write)_file, has a score of 0\\.[0-9]+, below minScore 0\\.9\\.$",
@@ -145,7 +148,7 @@ public class DiscoveryTests
     public void Tool_keeps_the_tier_that_found_it_first_and_filters_apply()
     {
         var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], null, Amount.MicroUsdc(5), 2, TimeSpan.FromSeconds(1)), _ =>
-            ProviderScore.Unknown
+            ReputationThreshold.Unknown
         );
         using var keys = KeyPair.Generate();
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x") with { Price = Amount.MicroUsdc(6) }, Tool("x-1")]);
@@ -157,13 +160,13 @@ public class DiscoveryTests
     [Fact]
     public void Unrated_peer_passes_any_reputation_filter_and_is_marked_unknown()
     {
-        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => ReputationThreshold.Unknown);
         using var keys = KeyPair.Generate();
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x")]);
-        Assert.Equal(ProviderScore.Unknown, Assert.Single(plan.GetBestMatches()).Reputation);
-        Assert.True(ProviderScore.MeetsMinimum(0.8, 0.8));
-        Assert.True(ProviderScore.MeetsMinimum(0.1, null));
-        Assert.False(ProviderScore.MeetsMinimum(0.79, 0.8));
+        Assert.Equal(ReputationThreshold.Unknown, Assert.Single(plan.GetBestMatches()).Reputation);
+        Assert.True(ReputationThreshold.MeetsMinimum(0.8, 0.8));
+        Assert.True(ReputationThreshold.MeetsMinimum(0.1, null));
+        Assert.False(ReputationThreshold.MeetsMinimum(0.79, 0.8));
     }
 
     [Fact]
@@ -191,7 +194,7 @@ public class DiscoveryTests
         Assert.Equal(
             ErrorCodes.InvalidParams,
             DiscoveryPlan
-                .Create(new ToolCommands.Discover(null, [], null, null, limit, TimeSpan.FromMilliseconds(timeoutMs)), _ => ProviderScore.Unknown)
+                .Create(new ToolCommands.Discover(null, [], null, null, limit, TimeSpan.FromMilliseconds(timeoutMs)), _ => ReputationThreshold.Unknown)
                 .Refusal?.Code
         );
 
@@ -199,7 +202,7 @@ public class DiscoveryTests
     public void Dht_is_queried_for_tags_names_and_words()
     {
         var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("Web-Research tool", ["Search"], null, null, 1, TimeSpan.FromSeconds(1)), _ =>
-            ProviderScore.Unknown
+            ReputationThreshold.Unknown
         );
         Assert.Equal(["search", "web-research", "tool", "web", "research"], plan!.GetRoutingTags());
     }
@@ -288,7 +291,7 @@ public class DiscoveryTests
         Tool("list", "列出目录中的文件"),
     ];
 
-    private static DiscoveredTool Found(ToolDefinition tool) => new(new(tool.Name), tool, "p", ProviderScore.Unknown, 0, DiscoveryTiers.Registry);
+    private static DiscoveredTool Found(ToolDefinition tool) => new(new(tool.Name), tool, "p", ReputationThreshold.Unknown, 0, DiscoveryTiers.Registry);
 
     private static HybridTime Stamp => new((ulong)Now.ToUnixTimeMilliseconds(), 0);
 
@@ -308,5 +311,5 @@ public class DiscoveryTests
     private static PeerCapabilities Of(KeyPair keys, ulong sequence) => CapabilityRecords.Open(Sealed(keys, sequence), Now, out _)!;
 
     private static IReadOnlyList<DiscoveredTool> Rank(string? query, string[] capabilities, params ToolDefinition[] tools) =>
-        new ToolMatchScorer(query, capabilities).Rank([.. tools.Select(t => new DiscoveredTool(new(t.Name), t, "p", 0.5, 0, DiscoveryTiers.Registry))]);
+        new DiscoveredToolRanker(query, capabilities).Rank([.. tools.Select(t => new DiscoveredTool(new(t.Name), t, "p", 0.5, 0, DiscoveryTiers.Registry))]);
 }

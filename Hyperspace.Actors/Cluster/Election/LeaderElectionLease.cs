@@ -119,7 +119,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     private async Task<NpgsqlConnection> ConnectAsync(CancellationToken cancellationToken)
     {
         _connection = await PostgresConnection.OpenAsync(_connectionString, cancellationToken).ConfigureAwait(false);
-        await LeaderLock.ListenAsync(_connection, cancellationToken).ConfigureAwait(false);
+        await LeaderLockSql.ListenAsync(_connection, cancellationToken).ConfigureAwait(false);
         return _connection;
     }
 
@@ -132,7 +132,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 await HeartbeatTable.LeaveAsync(connection, _instanceId).ConfigureAwait(false);
                 if (Term > 0)
                 {
-                    await LeaderLock.ReleaseAsync(connection).ConfigureAwait(false);
+                    await LeaderLockSql.ReleaseAsync(connection).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (e is NpgsqlException or InvalidOperationException)
@@ -155,7 +155,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 _connection ??= await ConnectAsync(cancellationToken).ConfigureAwait(false);
                 var hasLock =
                     (lastOutageAt is null || HasElapsed(lastOutageAt.Value, LeaderReconnectGracePeriod))
-                    && await LeaderLock.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
+                    && await LeaderLockSql.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
                 await PeerFencingTable.ValidateFormatsAsync(_connection, _database, cancellationToken).ConfigureAwait(false);
                 if (hasLock)
                 {
@@ -297,7 +297,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
             return false;
         }
 
-        if (!await LeaderLock.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false))
+        if (!await LeaderLockSql.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false))
         {
             // Either the session of the broken connection or a new leader holds the lock. The next attempt checks the term again.
             await CloseAsync().ConfigureAwait(false);

@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
 /// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by
-/// <see cref="Election.LeaderLock"/>, not by this table.
+/// <see cref="Election.LeaderLockSql"/>, not by this table.
 /// </summary>
 internal static class HeartbeatTable
 {

@@ -85,7 +85,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
 
         if (work.Length == 0)
         {
-            return new ToolMatchScorer(input, []).Rank(free).Concat(free).First();
+            return new DiscoveredToolRanker(input, []).Rank(free).Concat(free).First();
         }
 
         var known = await services

@@ -122,7 +122,7 @@ internal sealed class DiscoveryActor : HandlerActor
     }
 
     private bool MatchesLocalTools(CapabilityQuery query) =>
-        new ToolMatchScorer(query.Query, query.Capabilities)
+        new DiscoveredToolRanker(query.Query, query.Capabilities)
             .Rank([.. _localRecord.Offered().Select(t => new DiscoveredTool(new(t.Name), t, "", 0, 0, DiscoveryTiers.Registry))])
             .Count > 0;
 

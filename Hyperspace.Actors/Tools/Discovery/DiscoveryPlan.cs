@@ -27,7 +27,7 @@ internal sealed class DiscoveryPlan
     private readonly ToolCommands.Discover _command;
     private readonly Func<string, double> _reputationOf;
     private readonly Func<string, bool>? _hasNegativeEvidence;
-    private readonly ToolMatchScorer _ranking;
+    private readonly DiscoveredToolRanker _ranking;
     private readonly Dictionary<ToolId, DiscoveredTool> _found = [];
 
     private DiscoveryPlan(ToolCommands.Discover command, Func<string, double> reputationOf, Func<string, bool>? hasNegativeEvidence)
@@ -35,14 +35,14 @@ internal sealed class DiscoveryPlan
         _command = command;
         _reputationOf = reputationOf;
         _hasNegativeEvidence = hasNegativeEvidence;
-        _ranking = new ToolMatchScorer(command.Query, command.Capabilities);
+        _ranking = new DiscoveredToolRanker(command.Query, command.Capabilities);
     }
 
     // A good match has the exact name, an exact tag, or half the weight of the query's most distinctive words.
     private const double GoodMatchScore = 0.5;
 
     /// <summary>Whether the search matches every known tool, because the request specifies no query words and no capability tags.</summary>
-    public bool MatchesAll => ToolMatchScorer.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
+    public bool MatchesAll => DiscoveredToolRanker.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
     /// <summary>
     /// Whether the search has found enough good matches to stop. Weak matches do not count, because a source that has not been queried yet may have better
@@ -97,7 +97,7 @@ internal sealed class DiscoveryPlan
         [
             .. _command
                 .Capabilities.Concat(pieces.Where(p => p.Length <= ToolValidation.MaxNameLength))
-                .Concat(ToolMatchScorer.GetWords(query))
+                .Concat(DiscoveredToolRanker.GetWords(query))
                 .Distinct(StringComparer.Ordinal)
                 .Take(MaxKeys),
         ];
@@ -117,7 +117,7 @@ internal sealed class DiscoveryPlan
     }
 
     /// <summary>The query text for which the search index scores the tools, or null if the query has no words.</summary>
-    public string? Query => ToolMatchScorer.GetWords(_command.Query).Count > 0 ? _command.Query : null;
+    public string? Query => DiscoveredToolRanker.GetWords(_command.Query).Count > 0 ? _command.Query : null;
 
     /// <summary>The number of tools that the search has collected, including tools that do not match the query.</summary>
     public int FoundCount => _found.Count;
@@ -149,7 +149,7 @@ internal sealed class DiscoveryPlan
     // This peer's own tools are exempt from the reputation filter.
     private bool IsTrusted(DiscoveredTool tool) =>
         tool.Tier == DiscoveryTiers.Registry
-        || ProviderScore.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
+        || ReputationThreshold.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
 
     private bool IsAffordable(Amount price) =>
         _command.MaxPrice is not { } maxPrice || price.IsZero || (price.Currency == maxPrice.Currency && price <= maxPrice);

@@ -4,7 +4,7 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>The PostgreSQL advisory lock that the leader holds on a dedicated connection.</summary>
-internal static class LeaderLock
+internal static class LeaderLockSql
 {
     private const string ReleasedChannel = "hyperspace_released";
 

@@ -12,7 +12,7 @@ internal sealed record RepairAttempt(int Vnode, string Replicas, int Failures);
 /// only the repairs of the vnodes that it hosts. This type is not thread-safe and does no I/O.
 /// </summary>
 /// <param name="retryDelay">The delay before a vnode is retried after a failure.</param>
-internal sealed class ReplicaRepairTracker(TimeSpan retryDelay)
+internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
 {
     // The replica peers of each vnode at the time when all of them had all local records.
     private readonly Dictionary<int, string> _complete = [];

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// </summary>
 /// <param name="query">The search query.</param>
 /// <param name="capabilities">The requested tags. A tool must have at least one of them.</param>
-internal sealed class ToolMatchScorer(string? query, IReadOnlyList<string> capabilities)
+internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> capabilities)
 {
     private const double ExactTagScore = 0.95;
 

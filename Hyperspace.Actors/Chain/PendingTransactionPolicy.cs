@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Chain;
 /// Updates this peer's pending transactions from the latest response of a chain's node. Also signs new transactions, and signs higher-fee replacements for
 /// pending ones.
 /// </summary>
-internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
+internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryResult result, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
 {
     // More replacements would only grow the journal. The last one is resent indefinitely.
     private const int MaxReplacements = 20;

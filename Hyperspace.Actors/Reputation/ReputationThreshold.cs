@@ -1,7 +1,7 @@
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>Rules for a provider's reputation score, which ranges from 0 to 1.</summary>
-internal static class ProviderScore
+internal static class ReputationThreshold
 {
     /// <summary>The reputation of a peer that has no ratings and no calls.</summary>
     public const double Unknown = 0.5;
