@@ -107,7 +107,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
                     new Refusal(
                         ErrorCodes.Conflict,
                         "This peer has private notes encrypted with a different key. Importing the new key would make those notes unreadable. "
-                            + "Export and forget them first."
+                            + "Export the notes first, then delete them with memory.forget."
                     )
                 );
                 return;

@@ -187,7 +187,10 @@ internal sealed partial class PayerChannelActor
         Sender.Tell(
             reply switch
             {
-                null => new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. Try again. {response.Response.Failure}"),
+                null => new Refusal(
+                    ErrorCodes.PeerUnreachable,
+                    $"Could not reach the payee to close the channel. Try again. Reason: {response.Response.Failure}"
+                ),
                 { RefusedCode.Length: > 0 } => new Refusal(
                     ErrorCodes.ChannelRefused,
                     $"The payee refused to close the channel: {Truncate(reply.RefusedMessage)}"
@@ -265,7 +268,7 @@ internal sealed partial class PayerChannelActor
             response.Reply is null
                 ? new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"Could not reach the payee to close the channel. The request will be retried automatically. {response.Failure}"
+                    $"Could not reach the payee to close the channel. The request will be retried automatically. Reason: {response.Failure}"
                 )
                 : State.ToView()
         );
