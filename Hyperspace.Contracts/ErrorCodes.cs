@@ -96,8 +96,8 @@ public static class ErrorCodes
     public const string ChainNotConfigured = "CHAIN_NOT_CONFIGURED";
 
     /// <summary>
-    /// The tool's price is higher than the caller's limit. The limit is the caller's maximum price, or else the price that was last quoted or paid. The amounts
-    /// are in <c>data.price</c> and <c>data.limit</c>.
+    /// The tool's price is higher than the caller's limit. The limit is the maximum price that the caller set. If none was set, the limit is the price that was
+    /// last quoted or paid. The amounts are in <c>data.price</c> and <c>data.limit</c>.
     /// </summary>
     public const string PriceChanged = "PRICE_CHANGED";
 

@@ -18,10 +18,12 @@ public static class Topics
     /// <summary>The topic for votes on search results.</summary>
     public const string MatrixFeedback = "hyperspace/matrix/feedback";
 
-    /// <summary>The topic on which each peer publishes statistics for search ranking, aggregated from its own votes and runs.</summary>
+    /// <summary>The topic on which each peer publishes its tool success and failure counts, which are used for search ranking.</summary>
     public const string MatrixModel = "hyperspace/matrix/model";
 
-    /// <summary>The topic on which each peer announces which partitions (vnodes) of the distributed memory it stores, and which data it has.</summary>
+    /// <summary>
+    /// The topic on which each peer announces the partitions (vnodes) of the distributed memory that it hosts, with a summary of their content.
+    /// </summary>
     public const string Memory = "hyperspace/crdt/sync/memory";
 
     /// <summary>The prefix of the topics on which tasks are offered.</summary>
@@ -150,8 +152,8 @@ public static class RpcMethods
     public const string MemoryMissing = "memory.missing";
 
     /// <summary>
-    /// Synchronizes one partition (vnode) of the distributed memory. The partition number is passed as the name of the set to synchronize. Unary:
-    /// <c>SetSyncRequest</c> → <c>SetSyncReply</c>.
+    /// Synchronizes one partition (vnode) of the distributed memory. The request's set name holds the partition number. Unary: <c>SetSyncRequest</c> →
+    /// <c>SetSyncReply</c>.
     /// </summary>
     public const string MemorySync = "memory.sync";
 

@@ -123,6 +123,8 @@ public interface ISwitch
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>
     PeerRecord? Find(PeerId peer);
 
-    /// <summary>Registers an observer and immediately reports the peers that are already identified. Dispose the result to unregister.</summary>
+    /// <summary>
+    /// Registers an observer and immediately notifies it of the peers that have already completed Identify. Dispose the result to unregister.
+    /// </summary>
     IDisposable Observe(ISwitchObserver observer);
 }

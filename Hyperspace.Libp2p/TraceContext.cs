@@ -11,15 +11,15 @@ public static class TraceContext
     public const string Field = "traceparent";
 
     /// <summary>
-    /// The <c>traceparent</c> value of the current activity, or null if neither this process nor its caller is recording the trace. As an exception, if tracing
-    /// is enabled in this process, a trace that was not sampled also has a value. That value tells the peers that this process calls not to record the trace
-    /// either.
+    /// The <c>traceparent</c> value of the current activity, or null if neither this process nor its caller is recording the trace. There is one exception: if
+    /// tracing is enabled in this process, a value is returned even for a trace that was not sampled. That value is sent with outgoing calls, so that other
+    /// peers do not record the trace either.
     /// </summary>
     public static string? Current => Activity.Current is { IdFormat: ActivityIdFormat.W3C } now && (now.Recorded || now.Source.HasListeners()) ? now.Id : null;
 
     /// <summary>
-    /// The attributes that mark an activity as started by an outside caller, such as a remote peer. Such an activity does not count against the
-    /// <see cref="Rate"/> limiter, because the tracing of outside calls is limited separately.
+    /// The tags that mark a tracing activity as started by an outside caller, such as a remote peer. Such an activity does not count against the
+    /// <see cref="Rate"/> limiter, because the tracing of outside calls has its own limit.
     /// </summary>
     public static IReadOnlyList<KeyValuePair<string, object?>> StrangerCallTags { get; } = [new("hyperspace.caller", "outside")];
 

@@ -8,14 +8,14 @@ public sealed class TraceRateLimiter(TimeProvider time)
     public const int Burst = 600;
 
     /// <summary>
-    /// The number of tokens added per <see cref="Interval"/>. This allows 30 new traces per minute, which is half of the 60 calls per minute that a remote peer
-    /// traces for one caller. The other half remains available for traces that agents start themselves.
+    /// The number of tokens added to the token bucket per <see cref="Interval"/>. This allows 30 new traces per minute. A remote peer traces at most 60 calls
+    /// per minute from one caller, so this rate uses half of that limit. The other half remains available for traces that agents start themselves.
     /// </summary>
     public const int PerInterval = 10;
 
     /// <summary>
-    /// The interval at which a batch of tokens is added. Batching helps traces to start at the beginning of a call. A token that was added alone would just as
-    /// likely be taken in the middle of a call.
+    /// How often the rate limiter receives a batch of tokens, each of which allows one new trace. Batching helps traces to start at the beginning of a call. If
+    /// tokens arrived singly, a trace would just as likely start in the middle of a call.
     /// </summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
 

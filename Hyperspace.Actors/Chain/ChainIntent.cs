@@ -22,14 +22,14 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
     public string? RejectionReason { get; init; }
 
     /// <summary>
-    /// The time at which this process last sent the most recently signed transaction, or null if that transaction has not been sent by this process. This value
-    /// is not persisted.
+    /// The time at which this process last sent the newest signed version of the transaction. Null if this process has not sent that version. This value is not
+    /// persisted.
     /// </summary>
     public DateTimeOffset? SentAt { get; init; }
 
     /// <summary>
     /// The block number at which this peer first noticed a nonce conflict, or null if there is no conflict. A conflict means that an unknown transaction has
-    /// used the nonce assigned to this request. This value is not persisted.
+    /// used the nonce that was assigned to the requested transaction. This value is not persisted.
     /// </summary>
     public ulong? NonceConflictSince { get; init; }
 
@@ -128,8 +128,8 @@ internal sealed record ChainPollingOptions
     public TimeSpan FeeBumpDelay { get; init; } = TimeSpan.FromSeconds(45);
 
     /// <summary>
-    /// The number of blocks to wait before a nonce conflict causes a pending transaction to be rejected. A conflict means that an unknown transaction appears
-    /// to have used the same nonce.
+    /// The number of blocks for which a nonce conflict must last before the pending transaction is rejected. A conflict means that an unknown transaction
+    /// appears to have used the same nonce.
     /// </summary>
     public ulong NonceConflictBlocks { get; init; } = 64;
 }

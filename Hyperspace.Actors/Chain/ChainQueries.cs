@@ -3,7 +3,7 @@ namespace Hyperspace.Actors.Chain;
 /// <summary>Executes a <see cref="ChainQuery"/> against a node.</summary>
 internal static class ChainQueries
 {
-    /// <summary>Reads the latest block, nonces, gas price, receipts and gas estimate that a query needs.</summary>
+    /// <summary>Reads the data that a query needs from the chain: the latest block, nonces, gas price, receipts and a gas estimate.</summary>
     /// <exception cref="IOException">The node could not be queried. No partial result is available.</exception>
     public static async Task<ChainQueryResult> ExecuteAsync(IEvmNode node, ReadOnlyMemory<byte> wallet, ChainQuery query, CancellationToken cancellationToken)
     {

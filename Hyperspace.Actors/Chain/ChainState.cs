@@ -163,7 +163,7 @@ internal sealed record ChainState
             _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType()} in the journal of blockchain transactions."),
         };
 
-    /// <summary>Records an attempt to send the most recently signed transaction of a request. If the attempt failed, also records the error.</summary>
+    /// <summary>Records an attempt to send the latest signed version of a requested transaction. If the attempt failed, also records the error.</summary>
     public ChainState MarkSent(string intentId, DateTimeOffset at, string? error) =>
         Find(intentId) is { IsFinal: false } ? With(intentId, i => i with { SentAt = at, Error = error }) : this;
 

@@ -14,8 +14,8 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
     private const int MaxReplacements = 20;
 
     /// <summary>
-    /// Decides what to do next with a transaction request (intent) that is signed but not final. Returns the event to persist, if any, and whether to send the
-    /// most recently signed transaction. Also returns a copy of the intent with its non-persisted fields updated.
+    /// Decides what to do next with a requested transaction that is signed but not final. Returns the event to persist, if any, and whether to send the latest
+    /// signed version of the transaction. Also returns a copy of the request with its in-memory fields updated.
     /// </summary>
     /// <param name="intent">The in-flight intent.</param>
     /// <param name="hasLowestNonce">

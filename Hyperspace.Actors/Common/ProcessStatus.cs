@@ -48,7 +48,7 @@ public sealed class ProcessStatus
         set => _gateway = value;
     }
 
-    /// <summary>The information needed to join the leader's cluster, as of the last heartbeat, or null if there is no cluster.</summary>
+    /// <summary>The information needed to join the leader's cluster, as read during the last heartbeat. Null if there is no cluster.</summary>
     public GatewayEntry? LeaderGateway
     {
         get => _leaderGateway;

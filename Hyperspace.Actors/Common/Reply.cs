@@ -31,7 +31,7 @@ public readonly struct Reply<T>
     public bool IsRefused => Refusal is not null;
 
     /// <summary>
-    /// Whether this reply is a refusal that was created because the actor's response had an unexpected type. See <see cref="FromMessageOrRefuse"/>.
+    /// Whether the actor responded with an unexpected message type, which was converted to this refusal. See <see cref="FromMessageOrRefuse"/>.
     /// </summary>
     public bool IsUnexpected { get; private init; }
 
@@ -60,7 +60,7 @@ public readonly struct Reply<T>
             ? FromMessage(message)
             : new Reply<T>(new Refusal(ErrorCodes.Internal, DescribeUnexpected(message))) { IsUnexpected = true };
 
-    /// <summary>Returns the result or the refusal, to be sent to an actor.</summary>
+    /// <summary>Returns the result or the refusal as a message for an actor.</summary>
     public object ToMessage() => IsRefused ? Refusal : Value;
 
     private static string DescribeUnexpected(object message) => $"Expected a reply of type {typeof(T).Name} or Refusal, but received {message.GetType().Name}.";

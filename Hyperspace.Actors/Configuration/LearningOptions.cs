@@ -120,7 +120,8 @@ public sealed record LearningOptions
     public ExperienceLimits Experience { get; init; } = new();
 
     /// <summary>
-    /// The number of independent confirmations that an unknown peer needs before it is trusted. A confirmation is another peer that reports the same results.
+    /// The number of independent confirmations that an unknown peer needs before it is trusted. Each other peer that reports the same results as the unknown
+    /// peer counts as one confirmation.
     /// </summary>
     public int Confirmations { get; init; } = 2;
 }

@@ -83,8 +83,8 @@ public sealed record PeerOptions
     public bool RefundsFailedCalls { get; init; } = true;
 
     /// <summary>
-    /// The deposit that this peer declares when it opens a payment channel, in micro-USDC. The deposit is reduced if it exceeds the credit that the payee is
-    /// willing to extend.
+    /// The deposit that this peer declares when it opens a payment channel, in micro-USDC. If the payee offers less credit than this amount, the deposit is
+    /// reduced to match.
     /// </summary>
     public ulong ChannelDepositMicro { get; init; } = 5_000_000;
 

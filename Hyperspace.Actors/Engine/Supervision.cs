@@ -33,7 +33,7 @@ internal static class Supervision
     /// <summary>
     /// Creates a supervisor strategy that restarts a failed actor immediately. After repeated failures, the strategy stops the actor instead, and the backoff
     /// supervisor starts a new one after a delay. This keeps a lasting fault, such as a corrupt file, from flooding the log. Akka's own restart limit is not
-    /// used, because that limit would also block the delayed restarts.
+    /// used, because it would also keep the backoff supervisor from starting a new actor.
     /// </summary>
     private static OneForOneStrategy CreateRestartStrategy()
     {

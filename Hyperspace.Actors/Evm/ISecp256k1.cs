@@ -38,7 +38,7 @@ internal static class Secp256k1Extensions
         return library.TryRecoverAddress(digest, signature, address) ? address : null;
     }
 
-    /// <summary>Returns whether a signature is a canonical signature of the 32-byte digest by the owner of the 20-byte address.</summary>
+    /// <summary>Returns whether the owner of a 20-byte address signed a 32-byte digest. The signature must be in canonical form.</summary>
     public static bool IsSignedBy(this ISecp256k1 library, ReadOnlySpan<byte> address, ReadOnlySpan<byte> digest, ReadOnlySpan<byte> signature)
     {
         Span<byte> signer = stackalloc byte[Secp256k1.AddressSize];

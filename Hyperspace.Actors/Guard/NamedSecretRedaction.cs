@@ -177,7 +177,7 @@ internal static class NamedSecretRedaction
         && (value.IsQuoted || !ProseWords.Contains(value.Head))
         && (!match.Groups["token"].Success || IsToken(value, named: true));
 
-    /// <summary>Returns whether a value is a <c>name:password</c> pair, as opposed to a <c>user:group</c> pair.</summary>
+    /// <summary>Returns whether a value is a <c>name:password</c> login rather than a Unix <c>user:group</c> pair.</summary>
     private static bool IsLogin(string text, Match match, NamedValue value)
     {
         var colon = value.Head.IndexOf(':', StringComparison.Ordinal);
@@ -231,7 +231,7 @@ internal static class NamedSecretRedaction
     }
 }
 
-/// <summary>A redaction rule for a secret that follows a name.</summary>
+/// <summary>A rule that redacts a secret based on the name before it.</summary>
 /// <param name="Kind">The kind that appears in the placeholder.</param>
 /// <param name="Prefix">The non-backtracking pattern that matches the text before the value.</param>
 /// <param name="Applies">Returns whether the value is a secret, given the whole text.</param>

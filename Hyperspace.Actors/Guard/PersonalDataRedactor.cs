@@ -99,7 +99,7 @@ public sealed partial class PersonalDataRedactor
     private readonly Regex? _names;
 
     /// <summary>
-    /// Creates a redactor that hides the names of people and projects that appear in the given locations, such as folder paths and repository URLs.
+    /// Creates a redactor that hides the names of people and projects. The names are taken from the given locations, such as folder paths and repository URLs.
     /// </summary>
     /// <param name="locations">Folders, repository URLs and account names. Only the first 128 names found in them are used.</param>
     public PersonalDataRedactor(IEnumerable<string> locations)
@@ -131,7 +131,7 @@ public sealed partial class PersonalDataRedactor
     /// <summary>Returns the redaction placeholder for a path. The whole string is treated as one path, even if it contains spaces.</summary>
     public static string GetPathPlaceholder(string path) => "[redacted:path]" + Extension().Match(path).Value;
 
-    /// <summary>Builds a pattern that matches the words of a name with or without separators.</summary>
+    /// <summary>Builds a pattern that matches a name, with or without separators between its words.</summary>
     private static string? CreateNamePattern(string name)
     {
         var words = Word().Matches(name).Select(word => Regex.Escape(word.Value)).ToList();

@@ -6,12 +6,12 @@ namespace Hyperspace.Actors.Identity;
 /// <summary>The result of checking whether a signed message (envelope) has been received before. See <see cref="ReplayWindow"/>.</summary>
 public enum ReplayVerdict
 {
-    /// <summary>The signed message is new, and no later message of the same type has been seen from its author.</summary>
+    /// <summary>The signed message has not been seen before, and it is the latest message of its type from its author.</summary>
     Newest,
 
     /// <summary>
-    /// The signed message is new, but a later message of the same type has already been seen from its author. For types in which each message replaces the
-    /// previous one, this message is stale. For other types, it is still valid.
+    /// The signed message is new, but a later message of the same type has already been seen from its author. The message is stale if only the latest message
+    /// of its type matters. Otherwise, it is still valid.
     /// </summary>
     Late,
 
@@ -20,9 +20,9 @@ public enum ReplayVerdict
 }
 
 /// <summary>
-/// Detects signed messages (envelopes) that are received more than once. The window remembers the IDs of the most recent envelopes, up to
-/// <paramref name="capacity"/>. An LRU cache of the same size also holds the latest timestamp of each author for each record type. When an envelope is too old
-/// for its ID to be remembered, its timestamp can still identify it as <see cref="ReplayVerdict.Late"/>. This type is immutable and does no I/O.
+/// Detects signed messages that are received more than once. The window remembers the IDs of up to <paramref name="capacity"/> recent messages. An LRU cache of
+/// the same size also holds each author's latest timestamp for each message type. A duplicate that is too old for its ID to be remembered can thus still be
+/// classified as <see cref="ReplayVerdict.Late"/>. This type is immutable and does no I/O.
 /// </summary>
 public sealed class ReplayWindow(int capacity)
 {

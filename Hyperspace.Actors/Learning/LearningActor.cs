@@ -9,8 +9,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Routes each learning message to the actor for the message's task type. The task type's name is validated first, because the name is used for an entity and a
-/// gossip topic. This actor also keeps the actors of subscribed task types running, and notifies them when a peer connects. After a crash, it resumes the
+/// Routes each learning message to the actor for the message's task type. The task type's name is validated first, because it becomes part of an entity id and
+/// a gossip topic. This actor also keeps the actors of subscribed task types running, and notifies them when a peer connects. After a crash, it resumes the
 /// processing of recorded runs.
 /// </summary>
 internal sealed class LearningActor : HandlerActor, IWithTimers

@@ -114,7 +114,7 @@ public static class LearningExtensions
         return reflector;
     }
 
-    /// <summary>The registry key of the region that hosts one entity per task type.</summary>
+    /// <summary>The registry key of the shard region that has one entity per task type.</summary>
     internal sealed class TaskTypes;
 
     /// <summary>The registry key of the region that stores the list of task types that this peer subscribes to. The region has a single entity.</summary>

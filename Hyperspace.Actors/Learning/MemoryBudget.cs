@@ -35,10 +35,10 @@ internal sealed class MemoryBudget<TOwner>
     // Use is the owner's key in _lruOrder, or null while the owner is being evicted.
     private sealed record Allocation(long Bytes, long? Use);
 
-    /// <summary>The total memory in use, in bytes. Owners that have already been selected for eviction are not counted.</summary>
+    /// <summary>The total memory in use, in bytes. Memory whose owner has already been selected for eviction is not counted.</summary>
     public long Bytes { get; }
 
-    /// <summary>The number of owners that hold memory, including owners that are being evicted.</summary>
+    /// <summary>The number of owners (such as actors) that hold memory, including those that are being evicted.</summary>
     public int Count => _allocations.Count;
 
     /// <summary>Creates an empty budget.</summary>

@@ -4,8 +4,8 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Limits the total memory that the loaded task types of a process use (see <see cref="MemoryBudget{TOwner}"/>). Each task type's actor reports its memory
-/// usage. When the limit is exceeded, the least recently used task type is unloaded.
+/// Limits the total memory that a process uses for the learning data of all task types (see <see cref="MemoryBudget{TOwner}"/>). Each task type's actor reports
+/// its memory usage. When the limit is exceeded, the data of the least recently used task type is unloaded.
 /// </summary>
 internal sealed class MemoryBudgetActor : HandlerActor
 {
@@ -39,7 +39,7 @@ internal sealed class MemoryBudgetActor : HandlerActor
     /// <summary>Reports that the sender has released all of its memory.</summary>
     public sealed record MemoryFreed;
 
-    /// <summary>A message that tells an actor to release its memory. An actor that cannot comply replies with <see cref="MemoryUsed"/>.</summary>
+    /// <summary>A message that tells an actor to release its memory. If the actor cannot do so, it reports its usage with <see cref="MemoryUsed"/>.</summary>
     public sealed class Evict
     {
         /// <summary>The singleton instance.</summary>

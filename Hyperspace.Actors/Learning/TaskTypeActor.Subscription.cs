@@ -9,16 +9,16 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Handles the task type's gossip subscription and messages. Also delays an agent's first requests for playbook lessons and example runs until runs have been
-/// fetched from neighbors.
+/// Handles the task type's gossip subscription and messages. Right after subscribing, this peer first fetches runs from its neighbors. Agents' requests for
+/// playbook lessons and example runs wait for that fetch.
 /// </summary>
 internal sealed partial class TaskTypeActor
 {
     private const int MaxPendingRequests = 64;
 
     /// <summary>
-    /// The maximum time to wait for runs from neighbors before answering the first request for playbook lessons and example runs. Applies only when this peer
-    /// has just subscribed to the task type.
+    /// The maximum time to wait for neighbors to send their runs after this peer subscribes to a task type. Only the first request for playbook lessons and
+    /// example runs is delayed by this wait.
     /// </summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(4);
 
@@ -69,8 +69,8 @@ internal sealed partial class TaskTypeActor
     }
 
     /// <summary>
-    /// Asks whether this peer follows the task type, which determines whether to subscribe to the task type's gossip topic. This actor has to ask because it
-    /// can be restarted at any time, for example in another process or after a disk failure.
+    /// Asks whether this peer follows the task type. The answer determines whether this actor subscribes to the task type's gossip topic. The actor has to ask
+    /// because it can be restarted at any time, for example in another process or after a disk failure.
     /// </summary>
     private void RequestFollowStatus()
     {

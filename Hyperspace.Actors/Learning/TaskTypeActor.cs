@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Learning;
 
 /// <summary>
 /// The entity for one task type. It subscribes to the task type's gossip topic and routes messages to its child actors, but stores no data itself. One child,
-/// the <see cref="TrajectoryExchangeActor"/>, always runs. The other children (<see cref="TaskTypeChildren"/>) use a lot of memory. They start with the first
-/// request and stop when other task types need the memory (ADR-0026).
+/// the <see cref="TrajectoryExchangeActor"/>, always runs. The other children (<see cref="TaskTypeChildren"/>) use a lot of memory. They are therefore started
+/// only when a request arrives, and are stopped when other task types need the memory (ADR-0026).
 /// </summary>
 internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithStash
 {
@@ -100,8 +100,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     }
 
     /// <summary>
-    /// The actor's behavior while its children are starting or stopping. Requests are stashed until the runs are loaded and the playbook is up to date with the
-    /// records received in the meantime.
+    /// The actor's behavior while its children are starting or stopping. Requests are stashed until the runs are loaded and all records received in the
+    /// meantime have been applied to the playbook.
     /// </summary>
     private void InTransition()
     {
@@ -217,8 +217,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     }
 
     /// <summary>
-    /// Passes records from other peers to the child actor that persists them. Runs do not go through this method. If that child is stopped, the records are
-    /// buffered by the actor that syncs with neighbors.
+    /// Passes signed records other than runs, received from other peers, to the child actor that persists them. If that child is stopped, the records go to the
+    /// actor that syncs with neighbors, which buffers them.
     /// </summary>
     private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
     {
@@ -330,8 +330,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     }
 
     /// <summary>
-    /// Reports this task type's memory usage to the actor that enforces the memory limit. Only requests count as recent use, and records received from other
-    /// peers do not. Task types that get no requests are therefore unloaded first.
+    /// Reports this task type's memory usage to the actor that enforces the memory limit. A task type counts as recently used when it gets a request, but not
+    /// when it receives records from other peers. Task types that get no requests are therefore unloaded first.
     /// </summary>
     private void ReportMemory(bool used)
     {

@@ -8,13 +8,13 @@ using Hyperspace.Actors.Learning.Trajectories;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// The child actors of a task type that use a lot of memory. They exist only while the task type is loaded, and are started and stopped together.
+/// A task type's memory-intensive child actors. They are started together when the task type is loaded into memory, and stopped together when it is unloaded.
 /// </summary>
 internal sealed class TaskTypeChildren
 {
     private int _running = 4;
 
-    /// <summary>Starts the actors as children of the actor that owns <paramref name="context"/>, and watches them.</summary>
+    /// <summary>Starts and watches the child actors of a task type. Their parent is the actor that owns <paramref name="context"/>.</summary>
     public TaskTypeChildren(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
     {
         Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, services.Trust, registry)), "runs"));
@@ -25,7 +25,7 @@ internal sealed class TaskTypeChildren
         Contexts = context.Watch(context.ActorOf(ActorProps.Create(() => new ContextActor(taskType, services, runs, playbook)), "contexts"));
     }
 
-    /// <summary>The actor that holds the runs that are kept in memory.</summary>
+    /// <summary>The actor that holds the task type's runs in memory.</summary>
     public IActorRef Runs { get; }
 
     /// <summary>The actor that draws lessons from this peer's runs.</summary>
@@ -40,7 +40,7 @@ internal sealed class TaskTypeChildren
     /// <summary>Whether the child actors are stopping.</summary>
     public bool IsStopping { get; private set; }
 
-    /// <summary>Returns the actor that persists records of the given type. Do not call this method for runs.</summary>
+    /// <summary>Returns the actor that persists records of the given type. The type must not be that of a recorded run.</summary>
     public IActorRef GetRecipient(string envelopeType) => envelopeType == Contracts.EnvelopeTypes.ExemplarCredits ? Contexts : Playbook;
 
     /// <summary>Stops the child actors in sequence, so that each can finish its work and pass the results to the next.</summary>

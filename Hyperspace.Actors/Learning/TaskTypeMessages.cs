@@ -39,7 +39,7 @@ internal static class TaskTypeMessages
         public Ingest(SignedEnvelope envelope)
             : this([envelope]) { }
 
-        /// <summary>Replies with the ids of the envelopes that were not stored.</summary>
+        /// <summary>Replies with the ids of the signed records that were not stored.</summary>
         public void Acknowledge(IEnumerable<SignedEnvelope> stored) =>
             ReplyTo?.Tell(
                 new TrajectoryMessages.Ingested([

@@ -53,8 +53,7 @@ public static class TrajectoryTopicValidator
     }
 
     /// <summary>
-    /// Validates that a verified envelope from another peer belongs to the task type and is within all limits. Returns a refusal, or null if the envelope is
-    /// valid.
+    /// Checks that a signed message from another peer belongs to the task type and is within all limits. Returns a refusal, or null if the message is valid.
     /// </summary>
     internal static Refusal? ValidateEnvelope(SignedEnvelope envelope, string taskType)
     {

@@ -92,7 +92,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Signals that local or remote outcomes have changed.</summary>
+    /// <summary>Signals that local or remote tool outcomes have changed.</summary>
     public sealed class OutcomesChanged
     {
         /// <summary>The singleton instance.</summary>
@@ -100,8 +100,8 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// A message that asks how well the tool results published by other authors agree with this peer's own results. It is sent to the actor that ranks tools.
-    /// The reply is <see cref="Agreement"/>.
+    /// A message that asks the tool-ranking actor to compare the tool results that other peers published with this peer's own results. The reply is
+    /// <see cref="Agreement"/>.
     /// </summary>
     /// <param name="IncludeOpinions">Whether to include <see cref="Agreement.Opinions"/>, which can be large.</param>
     public sealed record GetAgreement(bool IncludeOpinions);

@@ -19,11 +19,12 @@ namespace Hyperspace.Actors.Matrix;
 internal sealed record GossipedOutcomes(SignedEnvelope Envelope, MatrixVotes? Votes, IReadOnlyList<(string Capability, OutcomeSums Sums)>? Delta);
 
 /// <summary>
-/// Signs, validates and parses the gossip messages about tool outcomes. A vote reports one success or failure, and a delta reports an author's updated counts.
+/// Signs, validates and parses the gossip messages that report how well tools worked. A vote message reports individual successes or failures. A delta message
+/// reports one author's updated totals.
 /// </summary>
 public static class MatrixGossip
 {
-    /// <summary>The maximum size of a vote or delta envelope, in bytes.</summary>
+    /// <summary>The maximum size of a signed message with tool outcomes, in bytes.</summary>
     public const int MaxBytes = 64 * 1024;
 
     /// <summary>The maximum number of votes in one envelope.</summary>

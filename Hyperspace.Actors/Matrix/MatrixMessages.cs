@@ -28,6 +28,6 @@ internal static class MatrixMessages
     /// </summary>
     public sealed record GetDigest;
 
-    /// <summary>A reply with a hash of the tool success and failure counts that peers share.</summary>
+    /// <summary>A reply with a hash of the shared success and failure counts of all tools.</summary>
     public sealed record Digest(byte[] Sha256);
 }

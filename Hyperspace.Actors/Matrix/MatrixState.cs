@@ -78,7 +78,7 @@ internal sealed class MatrixState : IDisposable
     /// <summary>The statistics that determine how much weight each ranking method gets in a search, based on past accuracy.</summary>
     public Fusion Fusion { get; private set; }
 
-    /// <summary>The capabilities for which this peer has recorded successes or failures but has not yet published them.</summary>
+    /// <summary>The capabilities, such as tools, that have locally recorded successes or failures that are not yet published.</summary>
     public IEnumerable<string> Unpublished =>
         _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
 
@@ -97,8 +97,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Records a success or failure that this peer observed for a capability. Returns the number of local outcomes for the capability, or 0 if the outcome
-    /// could not be recorded.
+    /// Records a success or failure that this peer observed for a capability. Returns how many outcomes this peer has now recorded for the capability, or 0 if
+    /// this one could not be recorded.
     /// </summary>
     public ulong Learn(string capability, string query, bool good, IReadOnlyList<Scored> embedded)
     {
@@ -107,8 +107,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Records the successes and failures of the tools used in a local run. All of them are recorded under the same search query. Beforehand, the method uses
-    /// these results to evaluate the candidate ways of weighting the ranking methods. Returns the capabilities for which a result was recorded.
+    /// Records the successes and failures of the tools used in a local run, all under the same search query. The results are first used to measure which
+    /// weighting of the search ranking methods is the most accurate. Returns the capabilities for which a result was recorded.
     /// </summary>
     public IReadOnlyCollection<string> Learn(IReadOnlyList<CapabilityOutcome> outcomes, string query, IReadOnlyList<Scored> embedded)
     {
@@ -151,8 +151,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Merges an author's signed and verified success and failure totals (a delta). The author can be this peer itself, when it is recovering published data
-    /// that it has lost. Returns whether the delta contained new data.
+    /// Merges a verified message with an author's success and failure totals (a delta). The author can be this peer itself, if it lost its own data and is
+    /// fetching it back from other peers. Returns whether the message contained new data.
     /// </summary>
     public bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
@@ -223,8 +223,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Returns how well other authors' reports predicted the tool results that this peer then observed. The statistics cover the time since this method was
-    /// last called, and are reset by each call. They are not persisted.
+    /// Returns how well other authors' reports predicted the tool results that this peer observed later. Each call resets the statistics, so they cover only
+    /// the time since the previous call. They are not persisted.
     /// </summary>
     public IReadOnlyList<Replay> TakePredictions()
     {
@@ -233,7 +233,7 @@ internal sealed class MatrixState : IDisposable
         return predictions;
     }
 
-    /// <summary>Returns how well other authors' tool results agree with this peer's own results, with one entry per author.</summary>
+    /// <summary>For each other author, returns how well its tool results agree with this peer's own results.</summary>
     public IReadOnlyList<Replay> Replay() => LocalOutcomes.Count == 0 ? [] : LocalOutcomes.Replay(_model, _localPeerId, _outcomes.Rarity);
 
     /// <summary>Returns how well other authors' recent tool results agree with this peer's own results, with one entry per author.</summary>
@@ -244,8 +244,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Returns the opinions of all authors other than this peer, so that the authors can be compared. An opinion states whether a capability mostly succeeded
-    /// or mostly failed for queries that contain a given word.
+    /// Returns the opinions that other peers have published, so that those peers can be compared with each other. An opinion states whether a capability mostly
+    /// succeeded or mostly failed for queries that contain a given word.
     /// </summary>
     public IReadOnlyList<AuthorOpinions> GetOpinions()
     {

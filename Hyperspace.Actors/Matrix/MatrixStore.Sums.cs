@@ -91,7 +91,7 @@ internal sealed partial class MatrixStore
             ("$key", unchecked((long)key))
         );
 
-    /// <summary>Deletes the record of which signed envelope contains an author's success and failure counts for a capability.</summary>
+    /// <summary>Deletes the link between an author's success and failure counts for a capability and the signed message that contains them.</summary>
     public void RemoveProof(string author, string capability) =>
         Write("DELETE FROM proofs WHERE author = $author AND capability = $capability", ("$author", author), ("$capability", capability));
 

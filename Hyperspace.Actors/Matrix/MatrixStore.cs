@@ -214,8 +214,8 @@ internal sealed partial class MatrixStore : IDisposable
     }
 
     /// <summary>
-    /// Opens the SQLite file for a peer that mirrors the file to its PostgreSQL database. If the file is unusable, this method leaves it in place. The
-    /// mirroring code then renames the file and reports the problem.
+    /// Opens the SQLite file when its contents are mirrored to the peer's PostgreSQL database. If the file is unusable, this method throws without changing it.
+    /// The mirroring code then renames the file and reports the problem.
     /// </summary>
     private static SqliteConnection OpenMirror(string path)
     {

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Declares the persistent data of the capability matrix.</summary>
+/// <summary>Declares the data that the capability search persists.</summary>
 public static class MatrixStores
 {
     /// <inheritdoc cref="StoreManifest"/>

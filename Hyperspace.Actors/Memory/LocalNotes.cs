@@ -57,7 +57,7 @@ internal sealed class LocalNotes
 
     private IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
 
-    /// <summary>Returns the ids of this peer's records on a vnode.</summary>
+    /// <summary>Returns the ids of this peer's records in a partition (vnode).</summary>
     public IReadOnlyList<string> GetRecordIds(int vnode) => _vnodes.TryGetValue(vnode, out var ids) ? [.. ids] : [];
 
     /// <summary>Returns a note and, if it was replaced, the id of the newer note. Returns null if the note does not exist.</summary>

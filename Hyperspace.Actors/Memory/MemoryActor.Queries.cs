@@ -189,8 +189,8 @@ internal sealed partial class MemoryActor
     }
 
     /// <summary>
-    /// Reads a shared note from any author. Returns null if the note is private, has expired, or was deleted by this peer. Deletions are checked locally
-    /// because a replica may not have received them yet.
+    /// Reads a shared note, regardless of who wrote it. Returns null if the note is private, has expired, or was deleted by this peer. This peer checks its own
+    /// list of deletions, because the replica that returned the note may not know of the deletion yet.
     /// </summary>
     private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
         item.Item.Open is { } content && !item.IsExpired(_services.Time.GetUtcNow()) && !_notes.HasForgotten(item)

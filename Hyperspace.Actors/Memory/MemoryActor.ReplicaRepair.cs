@@ -4,7 +4,7 @@ using Hyperspace.Actors.Memory.Records;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Sends this peer's notes to the peers that should have replicas of them but do not. This is needed after replication fails, or after the replicas are
+/// Sends this peer's notes to the peers that should store a copy but are missing it. This is needed after replication fails, or after the replicas are
 /// reassigned to different peers.
 /// </summary>
 internal sealed partial class MemoryActor

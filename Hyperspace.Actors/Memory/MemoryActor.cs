@@ -120,7 +120,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
     }
 
-    /// <summary>Fetches the records that this peer authored from all other peers that host replicas.</summary>
+    /// <summary>Retrieves this peer's own memory records by querying every other peer that hosts replicas.</summary>
     private async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
     {
         var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();

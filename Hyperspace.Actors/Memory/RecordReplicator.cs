@@ -6,7 +6,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Sends this peer's own records to the peers that host their replicas.</summary>
+/// <summary>Sends the note records that this peer wrote to the peers that store copies of them.</summary>
 /// <param name="services">The shared memory services.</param>
 /// <param name="replicaClient">The client for calling replica peers.</param>
 internal sealed class RecordReplicator(MemoryServices services, ReplicaClient replicaClient)
@@ -23,8 +23,8 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
     public sealed record ReplicationResult(int ReplicaCount, bool IsComplete, Refusal? Refusal);
 
     /// <summary>
-    /// Returns the other peers that can store the records of a partition (vnode), and how many of those peers must store them. The partition's regular replicas
-    /// are listed first, followed by fallback peers.
+    /// Returns the other peers that can store the records of a partition (vnode). Also returns how many of them must receive a copy. The partition's regular
+    /// replicas are listed first, followed by fallback peers.
     /// </summary>
     public (IReadOnlyList<PeerId> Line, int Wanted) GetReplicationTargets(int vnode)
     {

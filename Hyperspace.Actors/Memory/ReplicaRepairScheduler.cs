@@ -19,7 +19,7 @@ internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
     private readonly Dictionary<int, (int Failures, DateTimeOffset Retry)> _incomplete = [];
     private bool _isRunning;
 
-    /// <summary>Records the result of sending new records to the replicas of a partition (vnode).</summary>
+    /// <summary>Records whether new records reached all replicas of a storage partition (vnode).</summary>
     /// <param name="vnode">The vnode of the records.</param>
     /// <param name="replicas">The vnode's current replica peers.</param>
     /// <param name="isComplete">Whether every replica stored the new records.</param>
@@ -38,7 +38,7 @@ internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
     }
 
     /// <summary>
-    /// Begins the next attempt to resend records to replicas that may be missing them. Returns null if an attempt is already running or none is due.
+    /// Begins the next attempt to resend records to replicas that may lack them. Returns null if an attempt is already running, or if no attempt is due.
     /// </summary>
     /// <param name="vnodes">The vnodes that contain this peer's records.</param>
     /// <param name="getReplicas">Returns the current replica peers of a vnode.</param>

@@ -59,8 +59,8 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     public Action<string>? EnsureCreated { get; init; }
 
     /// <summary>
-    /// The file's current schema version. Builds of Hyperspace compare these versions to check that they are compatible, and 0 excludes the file from that
-    /// check. A build must also be able to read all earlier versions of the file.
+    /// The file's current schema version. Different builds of Hyperspace compare these versions to check that they are compatible. A value of 0 excludes the
+    /// file from that check. A build must also be able to read all earlier versions of the file.
     /// </summary>
     public int FormatVersion { get; init; }
 

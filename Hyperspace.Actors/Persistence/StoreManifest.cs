@@ -31,8 +31,8 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
     public IReadOnlyList<string> GetNames(DataFileUses use, DataFileKind kind) => [.. GetFiles(use).Where(file => file.Kind == kind).Select(file => file.Name)];
 
     /// <summary>
-    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. A process can become the cluster's
-    /// leader only if it supports every format that earlier leaders supported.
+    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. To become the cluster's leader, a
+    /// process must support all formats that earlier leaders supported.
     /// </summary>
     public IReadOnlyList<string> GetFormats() =>
         [

@@ -10,8 +10,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Keeps one set of signed records in sync with other peers. A record that arrives by gossip is first passed to the actor that consumes such records. The
-/// record is stored after that actor has processed it. The set is also synced with each newly connected neighbor, and periodically with a random neighbor.
+/// Keeps one set of signed records in sync with other peers. A record that arrives by gossip is first passed to a consumer actor, and is stored only after the
+/// consumer has processed it. The set is also synced with each newly connected neighbor, and periodically with a random neighbor.
 /// </summary>
 internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 {

@@ -13,8 +13,8 @@ internal sealed class IdSet
     public const int IdBytes = 32;
 
     /// <summary>
-    /// The maximum number of ids in a range that are sent to another peer individually. A larger range is split into buckets by the next byte of the id. Only
-    /// each bucket's count and fingerprint are then sent.
+    /// The maximum number of ids that are listed individually when a range of ids is described to another peer. A larger range is split into buckets by the
+    /// next byte of the id. Only the count and fingerprint of each bucket are then sent.
     /// </summary>
     public const int MaxListedIds = 128;
 

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// An immutable set of the most recently added ids. The set always retains a configured minimum number of ids, and discards older ones in bulk. It can
-/// therefore grow to twice the minimum, plus the most recently added batch.
+/// An immutable set of the most recently added ids. The set always retains a configured minimum number of ids. Older ids are discarded in bulk, so the set can
+/// temporarily hold more. Its maximum size is twice the minimum, plus the last batch of ids added.
 /// </summary>
 internal sealed class RecentIdSet
 {

@@ -11,7 +11,7 @@ internal interface ISignedRecord
     SignedEnvelope Envelope { get; }
 }
 
-/// <summary>The dependencies that all replicated sets of a peer share.</summary>
+/// <summary>The dependencies shared by all record sets that are synced with other peers.</summary>
 /// <param name="DataDirectory">The directory in which the sets are stored, or null to store them in memory.</param>
 /// <param name="Network">The switch that provides the connected peers.</param>
 /// <param name="Sync">The client that syncs with neighbors.</param>

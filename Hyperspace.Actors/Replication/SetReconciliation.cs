@@ -48,7 +48,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     public int MissingCount => _requested.Count;
 
     /// <summary>
-    /// The number of missing records that were requested and have received an answer so far. This includes records that the neighbor no longer had.
+    /// The number of missing records for which the neighbor has answered a request so far. A record counts even if the neighbor no longer had it.
     /// </summary>
     public int FetchedCount => _requested.Count - _wanted.Count;
 
@@ -114,7 +114,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <summary>Returns true if this sync requested the envelope with the given id.</summary>
     public bool WasRequested(string id) => _requested.Contains(id);
 
-    /// <summary>Describes the ids that start with each requested prefix, and adds these descriptions to a reply until its size limit is reached.</summary>
+    /// <summary>Adds a summary of the stored ids for each requested id prefix to a sync reply. Stops when the reply reaches its size limit.</summary>
     public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply)
     {
         var bytes = 0;
@@ -153,7 +153,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
         return reply;
     }
 
-    /// <summary>Creates the reply of a peer that has no records in the set.</summary>
+    /// <summary>Creates the sync reply to send when this peer has no records in the set.</summary>
     public static SetSyncReply CreateEmptyReply(SetSyncRequest request) => CreateReply(request, IdSet.Empty, (ids, _) => ([], ids.Count));
 
     /// <summary>Returns true if the request is well-formed and within the limits. The set name is not checked.</summary>

@@ -12,9 +12,9 @@ internal readonly record struct Claim(string Author, string Subject, bool IsSucc
 internal static class AuthorAgreement
 {
     /// <summary>
-    /// Counts how often each author's claims of success or failure match this peer's own observations. Each subject counts once, using the result that most of
-    /// an author's claims report for it. A subject is ignored if successes and failures are tied, either for the author or for this peer. When reporting the
-    /// counts, get the name of the comparison from <see cref="ReplaySources.TaskType"/>.
+    /// Counts how often each author's claims of success or failure match this peer's own observations. If an author made several claims about the same action,
+    /// only the majority result counts. An action is ignored if successes and failures are tied, either for the author or for this peer. When reporting the
+    /// counts, label them with the source name from <see cref="ReplaySources.TaskType"/>.
     /// </summary>
     /// <param name="self">This peer's id. This peer's claims are the reference for the comparison.</param>
     /// <param name="claims">The claims of all authors, including this peer.</param>

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// A summary of the successes and failures that one peer has published. For each pair of a capability and a search term, it records whether the results were
-/// mostly good or mostly bad. Each pair is identified by a hash, called its key.
+/// A summary of the successes and failures that one peer has published. It records whether each capability mostly succeeded or mostly failed for each search
+/// term. Each combination of capability and term is identified by a hash, called its key.
 /// </summary>
 /// <param name="PeerId">The author's peer id.</param>
 /// <param name="Signs">The keys with the author's opinion of each, 1 or −1, sorted by key.</param>
@@ -16,8 +16,9 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
     private const int MaxTotalKeys = 262_144;
 
     /// <summary>
-    /// Takes a sample of an author's opinions, each of which rates one capability for one search term. The sample has at most 4,096 opinions, or fewer when
-    /// there are many authors. Opinions are picked in the same order for every author, so that the samples overlap and can be compared.
+    /// Takes a sample of an author's opinions. An opinion states whether a capability mostly succeeded or failed for one search term. The sample has at most
+    /// 4,096 opinions, or fewer when there are many authors. Opinions are picked in the same order for every author, so that the samples overlap and can be
+    /// compared.
     /// </summary>
     /// <param name="peerId">The author's peer id.</param>
     /// <param name="opinions">
@@ -47,9 +48,9 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
 }
 
 /// <summary>
-/// Judges peers by how well their published outcomes agree with those of other peers. This is used while the local peer has observed few outcomes itself. Each
-/// publishing peer (author) casts one weighted vote for or against every other author, no matter how many outcomes it has published. A group of authors with
-/// nearly identical outcomes shares a single vote, unless authors outside the group agree with it.
+/// Judges each peer that publishes outcomes (an author) by how well those outcomes agree with the other authors' outcomes. This comparison is used while the
+/// local peer has observed few outcomes itself. Each author casts one weighted vote for or against every other author. Publishing more outcomes does not earn
+/// more votes. A group of authors with nearly identical outcomes shares a single vote, unless authors outside the group agree with the group.
 /// </summary>
 internal static class AuthorConsensus
 {
@@ -64,9 +65,10 @@ internal static class AuthorConsensus
     private const double FullVoteDeviations = 2;
 
     /// <summary>
-    /// Computes, for each author, how many other authors agree with its published outcomes and how many disagree. Two authors are compared only on the subjects
-    /// that both have published outcomes for. The comparison yields a vote from −1 (clear disagreement) to 1 (clear agreement). A vote counts only if the voter
-    /// itself receives more agreement than disagreement. Use <see cref="ReplaySources.Consensus"/> as the name of the comparison when reporting the counts.
+    /// Computes, for each author, how many other authors agree with its published outcomes and how many disagree. Two authors are compared only on subjects for
+    /// which both have published outcomes. Each comparison yields one author's vote on the other, from −1 (clear disagreement) to 1 (clear agreement). A vote
+    /// counts only if the voter itself receives more agreement than disagreement. When reporting the counts, use <see cref="ReplaySources.Consensus"/> as the
+    /// name of the reputation check.
     /// </summary>
     /// <param name="authors">The distinct authors, excluding this peer.</param>
     /// <param name="random">The random number generator that breaks ties when the jury is selected.</param>
@@ -92,8 +94,8 @@ internal static class AuthorConsensus
     }
 
     /// <summary>
-    /// Returns the fraction of a vote that each voting author gets, which is normally 1. A group of authors that published nearly identical outcomes splits one
-    /// vote equally, unless authors outside the group agree with it.
+    /// Returns the fraction of a vote that each author gets when authors judge each other's reliability. The fraction is normally 1. Authors that published
+    /// nearly identical outcomes share one vote equally, unless the remaining authors agree with those outcomes.
     /// </summary>
     private static double[] ComputeVoteShares(IReadOnlyList<(ulong Key, int Sign)>[] signs, int[] jury, double[][] votes)
     {
@@ -115,8 +117,8 @@ internal static class AuthorConsensus
         votes.Zip(shares, (vote, share) => new Tally(Math.Max(0, vote) * share, Math.Max(0, -vote) * share)).Aggregate(default(Tally), (sum, t) => sum + t);
 
     /// <summary>
-    /// Returns how strongly two authors agree, from −1 to 1. The result is 0 if they agree as often as chance would predict. It reaches 1 or −1 when the
-    /// difference from chance is statistically significant. Both lists must be sorted by key.
+    /// Returns how strongly two authors agree, from −1 to 1. The result is 0 if they agree as often as chance would predict. It reaches 1 or −1 when they agree
+    /// significantly more or less often than that. Both authors' lists of outcomes must be sorted by key.
     /// </summary>
     private static double ComputeVote(IReadOnlyList<(ulong Key, int Sign)> left, IReadOnlyList<(ulong Key, int Sign)> right)
     {

@@ -15,14 +15,15 @@ internal interface ITrust
     double GetWeight(string peerId);
 
     /// <summary>
-    /// Returns the part of a peer's trust weight (see <see cref="GetWeight"/>) that is backed by evidence, from 0 to 1. A new peer gets a provisional weight if
-    /// there are too few trusted peers to confirm its published outcomes. This method ignores the provisional weight and returns 0 in that case.
+    /// Returns the part of a peer's trust weight (see <see cref="GetWeight"/>) that is backed by evidence, from 0 to 1. A new peer is trusted provisionally
+    /// when there are too few trusted peers to confirm the results that it publishes. Provisional trust is not backed by evidence, so this method returns 0 for
+    /// such a peer.
     /// </summary>
     double GetEarnedWeight(string peerId);
 
     /// <summary>
-    /// Returns the weight, from 0 to 1, of an author's vote when authors judge each other's published outcomes. An author is verified once its outcomes have
-    /// correctly predicted what this peer observed later. As more authors become verified, the votes of unverified authors count less. Fake identities
+    /// Returns how much a peer's opinion counts, from 0 to 1, when it confirms or contradicts outcomes that others published. A peer becomes verified once its
+    /// own published outcomes have correctly predicted later local results. As more peers become verified, unverified peers count less. Fake identities
     /// therefore gain nothing by confirming each other.
     /// </summary>
     double GetWitnessWeight(string peerId);

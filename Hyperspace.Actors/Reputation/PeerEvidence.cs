@@ -10,14 +10,14 @@ internal sealed record PeerEvidence
     public static PeerEvidence Empty { get; } = new();
 
     /// <summary>
-    /// The counts of agreement and disagreement for the remote peer's published outcomes, keyed by the name of the comparison that produced them. For some
-    /// comparisons, each report replaces the counts. For others, each report adds to them.
+    /// How often the remote peer's published results agreed or disagreed with other evidence. There is one entry for each kind of comparison, keyed by name.
+    /// Depending on the kind, a new comparison either replaces the stored counts or is added to them.
     /// </summary>
     public ImmutableSortedDictionary<string, Tally> Replays { get; init; } = ImmutableSortedDictionary.Create<string, Tally>(StringComparer.Ordinal);
 
     /// <summary>
-    /// How often the remote peer's published outcomes correctly predicted the most recent locally observed outcomes. At most
-    /// <see cref="TrustRules.RecentWindow"/> outcomes are covered.
+    /// How often the remote peer's published results correctly predicted this peer's latest observations. At most <see cref="TrustRules.RecentWindow"/>
+    /// observations are covered.
     /// </summary>
     public Tally RecentPredictions { get; init; }
 
@@ -28,8 +28,8 @@ internal sealed record PeerEvidence
     public Tally PredictionsSinceLie { get; init; }
 
     /// <summary>
-    /// The numbers of successful and failed calls to the remote peer's tools. Older calls count less. The counts are discounted for age as of
-    /// <see cref="CallsUpdatedAt"/>.
+    /// The numbers of successful and failed calls to the remote peer's tools. Each call loses weight as it ages. The stored numbers reflect the weights at the
+    /// time in <see cref="CallsUpdatedAt"/>.
     /// </summary>
     public Tally Calls { get; init; }
 
@@ -52,14 +52,15 @@ internal sealed record PeerEvidence
     public Tally RunAgreement => Replays.Where(r => ReplaySources.IsTaskType(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
 
     /// <summary>
-    /// How well the remote peer's published outcomes match locally observed outcomes overall. Each count is the larger of the corresponding counts in
-    /// <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>. The two are based on the same outcomes, so adding them would count each outcome twice.
+    /// How often the remote peer's published outcomes agree and disagree with local observations. <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>
+    /// each measure this, based on the same outcomes. Adding them would count each outcome twice, so the larger count is used instead.
     /// </summary>
     public Tally Agreement => new(Math.Max(MatrixAgreement.For, RunAgreement.For), Math.Max(MatrixAgreement.Against, RunAgreement.Against));
 
     /// <summary>
-    /// How well the remote peer's published outcomes predicted outcomes that were later observed locally. The remote peer publishes the same outcomes in two
-    /// forms, as totals and as runs, and each form is scored separately. To avoid counting an outcome twice, the larger count is used instead of the sum.
+    /// How well the remote peer's published results predicted what this peer observed later. The remote peer publishes each result twice: in its success and
+    /// failure totals, and in a recorded run. The two forms are scored separately. To avoid counting a result twice, the larger score is used instead of the
+    /// sum.
     /// </summary>
     public Tally Predictions
     {
@@ -78,7 +79,7 @@ internal sealed record PeerEvidence
     /// <summary>How well this remote peer's published outcomes agree with what other authors have published.</summary>
     public Tally Consensus => Replays.GetValueOrDefault(ReplaySources.Consensus);
 
-    /// <summary>Returns the evidence updated with the latest counts of agreement and disagreement from one kind of comparison.</summary>
+    /// <summary>Records how often the peer's reports agreed and disagreed with local observations in one named check. Returns the updated evidence.</summary>
     public PeerEvidence WithReplay(string source, Tally tally, DateTimeOffset at)
     {
         var before = Predictions;

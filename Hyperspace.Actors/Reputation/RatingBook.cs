@@ -28,19 +28,20 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
     public string Session { get; init; } = "";
 
     /// <summary>
-    /// Whether this entry is an agent's rating of a whole session or peer, instead of a single call. Such a rating is published with the receipt of one call,
-    /// and is stored as two entries. This property is true for the entry that covers all calls, and false for the entry that covers only the receipt's call.
+    /// Whether this entry is an agent's rating of a whole session or peer, instead of a single call. Such a rating is published with the receipt of one of the
+    /// calls. The rating is then stored twice: once for that call alone, and once for all the calls. This property is true only for the entry that covers all
+    /// the calls.
     /// </summary>
     public bool IsMultiCall => Scope is RatingScope.OfSession or RatingScope.OfPeer && PaidMicroUnits == 0;
 
     /// <summary>
-    /// The sort key that decides between two ratings of the same call. The rating with the greater key is used. An agent's rating takes precedence over an
-    /// automatic one. Next, the later rating takes precedence. If both have the same time, the less favorable rating is used.
+    /// The sort key that decides between two ratings of the same call. The rating with the greater key is used. A rating given by an agent wins over an
+    /// automatic one. Between ratings of the same kind, the later one wins. If the times are also equal, the less favorable one wins.
     /// </summary>
     public (bool, ulong, double) Precedence => (Scope != RatingScope.Automatic, Stamp, -Value);
 
     /// <summary>
-    /// A copy of this rating that covers all calls in the rated session or to the rated peer. The value is null if only a single call was rated.
+    /// If this rating is for a whole session or peer, a copy of it that applies to all of the corresponding calls. Null if only a single call was rated.
     /// </summary>
     public RatingEntry? AsMultiCall =>
         Scope switch
@@ -50,7 +51,9 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
             _ => null,
         };
 
-    /// <summary>Returns true if this rating applies to the given call. Use this method only for a rating of a whole session or peer.</summary>
+    /// <summary>
+    /// Returns true if this rating applies to the given call. Use this method only if the rating covers all calls in a session or all calls to a peer.
+    /// </summary>
     public bool Covers(RatingEntry call) => Scope == RatingScope.OfPeer ? Stamp >= call.Stamp : Session == call.Session;
 }
 
@@ -77,8 +80,8 @@ internal sealed record RatingBook
     public const int MaxPerRater = 16;
 
     /// <summary>
-    /// The total amount, in micro-units, that a rater must have paid the rated peer for its ratings to have full weight. If the rater paid less, the weight is
-    /// reduced in proportion.
+    /// The total that a rater must have paid to the peer that it rates before its ratings get full weight. The amount is in micro-units. If the rater paid
+    /// less, the weight is reduced in proportion.
     /// </summary>
     public const double FullWeightMicroUnits = 1_000_000;
 

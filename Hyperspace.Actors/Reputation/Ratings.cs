@@ -22,7 +22,7 @@ internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, Serv
     public string? SessionId { get; init; }
 
     /// <summary>
-    /// The degree, from 0 to 1, to which this peer counts the paid call as a failure of the payee. Initially the value reflects whether the call succeeded. If
+    /// How much the paid call counts as a failure by the payee, from 0 (not at all) to 1 (fully). Initially the value reflects whether the call succeeded. If
     /// an agent rates the call, the value is derived from that rating instead.
     /// </summary>
     public double FailureWeight { get; init; }
@@ -56,9 +56,10 @@ public static class Ratings
     private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// The validator and reader for topics with the prefix <see cref="Topics.Reputation"/>. A rating must arrive on the general reputation topic or on the
-    /// payee's topic. If a rating is valid except for its timestamps, it is ignored without penalizing the sender. This protects payers from a malicious payee.
-    /// The payee chooses the receipt's timestamp, and could pick one that some peers accept and others reject.
+    /// Validates and parses the ratings on gossip topics that start with <see cref="Topics.Reputation"/>. A rating must arrive on the general reputation topic
+    /// or on the rated payee's topic. If only its timestamps are invalid, the rating is ignored, but the sender is not penalized. The reason is that each
+    /// rating includes a receipt that the payee dated. A malicious payee could otherwise get an honest payer penalized by choosing a date that some peers
+    /// reject.
     /// </summary>
     internal static RecordTopic<VerifiedRating> Topic { get; } = new(Validate);
 

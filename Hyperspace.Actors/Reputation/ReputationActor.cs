@@ -13,9 +13,9 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// The persistent actor that collects evidence about remote peers and uses it to update <see cref="CurrentTrust"/>. The evidence about a remote peer has three
-/// parts: the results of calls to it, the ratings it received, and how well its published outcomes match local observations. The actor also gossips the local
-/// peer's ratings of paid calls. There is one instance per process.
+/// The persistent actor that collects evidence about remote peers and uses it to update <see cref="CurrentTrust"/>. There are three kinds of evidence about a
+/// remote peer. The first two are the results of calls to that peer and the ratings that it received. The third is how well the outcomes that it publishes
+/// match local observations. The actor also gossips the local peer's ratings of paid calls. There is one instance per process.
 /// </summary>
 internal sealed class ReputationActor : JournaledActor, IWithTimers
 {

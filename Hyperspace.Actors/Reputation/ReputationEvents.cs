@@ -11,8 +11,8 @@ internal interface IReputationEvent
 }
 
 /// <summary>
-/// An event that updates how often other peers' published outcomes matched, and failed to match, in one kind of comparison. It lists only the peers whose
-/// counts changed.
+/// An event that updates, for one reputation check, how often each peer's published outcomes passed and failed the check. It lists only the peers whose counts
+/// changed.
 /// </summary>
 internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Replays, DateTimeOffset At) : IReputationEvent;
 
@@ -32,8 +32,8 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
 internal sealed record RatingAccepted(string Ratee, string Rater, RatingEntry Entry, DateTimeOffset At) : IReputationEvent
 {
     /// <summary>
-    /// Specifies which calls a local agent rated. For those calls, the rating replaces the recorded success or failure. If the value is
-    /// <see cref="RatingScope.Automatic"/>, nothing is replaced.
+    /// Specifies which calls a local agent's rating covers. The rating replaces the success or failure that was recorded for each of those calls. If the value
+    /// is <see cref="RatingScope.Automatic"/>, nothing is replaced.
     /// </summary>
     public RatingScope Scope { get; init; }
 

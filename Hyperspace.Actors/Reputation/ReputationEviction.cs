@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Decides which reputation data to evict. Ratings from untrusted peers do not protect an entry from eviction. Fake peers and fake ratings can therefore
-/// displace each other, but never evidence that was observed locally.
+/// Decides which reputation data to evict. Ratings from untrusted peers do not protect an entry from eviction. An attacker's fake peers and ratings therefore
+/// displace only each other, and never evidence that was observed locally.
 /// </summary>
 internal static class ReputationEviction
 {
@@ -12,7 +12,10 @@ internal static class ReputationEviction
     private const int LocalOutcomesPriority = 2;
     private const int TrustedRatingPriority = 1;
 
-    /// <summary>Selects the <paramref name="count"/> peers to evict, which are those with the least recorded evidence. Ties are broken by peer id.</summary>
+    /// <summary>
+    /// Selects <paramref name="count"/> peers to evict from the reputation data. The peers about which the least is known are selected first. Ties are broken
+    /// by peer id.
+    /// </summary>
     public static IEnumerable<string> SelectPeers(ReputationState state, int count, DateTimeOffset now)
     {
         var isTrusted = CreateTrustPredicate(state, now);
@@ -25,8 +28,9 @@ internal static class ReputationEviction
     }
 
     /// <summary>
-    /// Selects the ratings to evict so that <paramref name="retainCount"/> ratings remain. The result is grouped by rated peer. Ratings from untrusted raters
-    /// are evicted first, followed by the oldest ratings of the most active raters. Ratings that this peer gave are never evicted.
+    /// Selects the ratings to evict so that <paramref name="retainCount"/> ratings remain. The result is grouped by the peer that was rated. Ratings from
+    /// untrusted peers are evicted first. Next come the oldest ratings from the peers that gave the most ratings. The local peer's own ratings are never
+    /// evicted.
     /// </summary>
     public static ILookup<string, (string Rater, string ReceiptId)> SelectRatings(ReputationState state, int retainCount, DateTimeOffset now)
     {

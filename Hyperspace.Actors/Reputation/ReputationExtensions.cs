@@ -24,9 +24,10 @@ public static class ReputationExtensions
             .AddSingleton<ITrust>(s => s.GetRequiredService<CurrentTrust>());
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Reputation"/>. Call this method after the engine is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires
-    /// <see cref="AddTrust"/> and the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="PeerOptions"/>.
-    /// On the mesh, also register <see cref="Ratings.Topic"/> as the validator for <see cref="Contracts.Topics.Reputation"/>.
+    /// Registers the reputation actor under <see cref="ActorKeys.Reputation"/>. Call this method after the engine is configured and
+    /// <see cref="ActorKeys.Gossip"/> is registered. Requires <see cref="AddTrust"/> and the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
+    /// <see cref="TimeProvider"/> and <see cref="PeerOptions"/>. To exchange ratings with other peers, also register <see cref="Ratings.Topic"/> as the
+    /// validator for the gossip topic <see cref="Contracts.Topics.Reputation"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithReputation(this AkkaConfigurationBuilder builder) =>
         builder
@@ -68,8 +69,8 @@ public static class ReputationExtensions
             .WaitForRecovery<ActorKeys.Reputation>(new ReputationCommands.Get(""), "no peer is trusted");
 
     /// <summary>
-    /// Keeps a cluster member's <see cref="ITrust"/> service up to date with the trust values that the gateway process computes. Updates arrive after about one
-    /// second. Requires <see cref="AddTrust"/>.
+    /// Keeps a cluster member's <see cref="ITrust"/> service up to date with the trust values that the leader process computes. Updates arrive after about one
+    /// second. Call <see cref="AddTrust"/> as well.
     /// </summary>
     internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(

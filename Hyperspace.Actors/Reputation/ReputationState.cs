@@ -33,8 +33,8 @@ internal sealed class ReputationState
     public string Self { get; }
 
     /// <summary>
-    /// The number of peers that must agree with an author's published outcomes before the author counts as confirmed. Once the local peer trusts at least this
-    /// many peers, it ignores (quarantines) the outcomes of unconfirmed authors.
+    /// The number of peers that must agree with an author's published outcomes before the author counts as confirmed. The outcomes of unconfirmed authors are
+    /// ignored (quarantined), but only once the local peer trusts at least this many peers.
     /// </summary>
     public int RequiredConfirmations { get; }
 
@@ -55,8 +55,8 @@ internal sealed class ReputationState
     public bool IsTrusted(string peerId, DateTimeOffset now) => peerId == Self || TrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now) > 0;
 
     /// <summary>
-    /// Returns the event that records a report of how reliable each author's published outcomes are, or null if nothing changed. The event lists only the
-    /// authors whose counts of agreement and disagreement changed. It omits authors that would be evicted immediately because too many peers are tracked.
+    /// Handles a report on the reliability of other peers' published outcomes. Returns the event to persist, or null if nothing changed. The event lists only
+    /// the peers whose counts of agreement and disagreement changed. It omits peers that would be evicted immediately because too many are already tracked.
     /// </summary>
     public ReplaysUpdated? Decide(ReputationCommands.Replayed command, DateTimeOffset now)
     {
@@ -76,8 +76,8 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns the event that updates each author's totals of correct and incorrect predictions, or null if nothing changes. A prediction is a published
-    /// outcome that is compared with what this peer observes later.
+    /// Returns the event that updates each author's totals of correct and incorrect predictions, or null if nothing changes. An outcome that an author
+    /// published counts as a correct prediction if this peer later observes the same outcome.
     /// </summary>
     public ReplaysUpdated? Decide(ReputationCommands.Predicted command, DateTimeOffset now)
     {
@@ -131,7 +131,7 @@ internal sealed class ReputationState
 
     /// <summary>
     /// Returns the event that records a received rating, or null if the rating is ignored. A rating is ignored if it changes nothing, if it is a self-rating,
-    /// or if it rates the local peer. When no more peers can be tracked, untrusted raters also cannot add ratings for unknown peers.
+    /// or if it rates the local peer. Once the limit on tracked peers is reached, an untrusted rater's rating of an unknown peer is also ignored.
     /// </summary>
     public RatingAccepted? Decide(VerifiedRating verified, DateTimeOffset now) =>
         verified.Rater == verified.Ratee
@@ -240,7 +240,7 @@ internal sealed class ReputationState
             _ => false,
         };
 
-    /// <summary>Replaces the recorded success or failure of each rated call with the local agent's rating.</summary>
+    /// <summary>Applies a local agent's rating to the calls that it covers. The rating replaces each call's recorded outcome.</summary>
     private ReputationState ApplyToCalls(RatingAccepted rating)
     {
         if (rating.Scope == RatingScope.Automatic)
@@ -269,15 +269,15 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns zero counts for every author that has counts from the given comparison. This resets the authors that are missing from the comparison's latest
-    /// report. The method is used only for the comparison of recent outcomes, where a missing author has published nothing recently. In other comparisons, a
-    /// missing author simply has no comparable data now, so its earlier counts remain valid.
+    /// Resets the agreement counts of authors that are missing from the latest comparison of published results. To do so, it returns zero counts for every
+    /// author that was previously counted in that kind of comparison. The method is used only when recent results are compared, where a missing author has
+    /// published nothing recently. In other comparisons, a missing author simply has no comparable data now, so its earlier counts remain valid.
     /// </summary>
     private IEnumerable<Replay> ResetAuthors(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
 
     /// <summary>
-    /// Returns true if a receipt matches the currency, amount and time of the actual payment. The payee writes the receipt, and the receipt determines the
-    /// weight of the payer's rating. Without this check, a payee could control how much its customers' ratings count.
+    /// Returns true if a receipt matches the currency, amount and time of the actual payment. The payee writes the receipt, and the receipt determines how much
+    /// the payer's rating counts. Without this check, a payee could control the weight of the ratings that it receives.
     /// </summary>
     private static bool MatchesPayment(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {

@@ -8,8 +8,7 @@ internal static class ReputationThreshold
 
     /// <summary>
     /// Returns true if a peer meets a minimum reputation. A peer with nothing negative on record always passes, because a new peer would otherwise never be
-    /// called and could never earn ratings. This also covers a peer with a good but short record, such as one successful call, whose score may still be below
-    /// the minimum.
+    /// called and could never earn ratings. Such a peer passes even if its score is still below the minimum, for example after just one successful call.
     /// </summary>
     public static bool MeetsMinimum(double reputation, double? minReputation, bool hasNegativeEvidence = true) =>
         minReputation is not { } minimum || !hasNegativeEvidence || reputation == Unknown || reputation >= minimum;

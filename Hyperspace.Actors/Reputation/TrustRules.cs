@@ -5,24 +5,24 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>The rules that convert evidence to trust weights. For the rationale behind the constants, see docs/decisions, ADR-0023.</summary>
 internal static class TrustRules
 {
-    /// <summary>The minimum number of an author's published outcomes that must be checked before the results affect this peer's trust in the author.</summary>
+    /// <summary>The number of an author's published outcomes that this peer must verify before it adjusts its trust in that author.</summary>
     public const double MinEvidence = 8;
 
     /// <summary>
-    /// How much the consensus of other peers counts when an author's reliability is estimated. The consensus counts as much as this many locally observed
-    /// outcomes.
+    /// The weight of other peers' consensus in the estimate of an author's reliability. A value of N gives the consensus the same weight as N outcomes that
+    /// this peer observed itself.
     /// </summary>
     public const double PriorStrength = 16;
 
-    /// <summary>The number of latest outcomes that count as recent.</summary>
+    /// <summary>The number of outcomes used to judge a peer's recent accuracy.</summary>
     public const double RecentWindow = 64;
 
     /// <summary>The trust weight that a new author gets while there are too few trusted peers to confirm its published outcomes.</summary>
     public const double ProvisionalWeight = 0.25;
 
     /// <summary>
-    /// The time that a peer needs to regain its full trust weight after it was caught lying. It recovers only if its published outcomes are good predictions of
-    /// what is later observed locally.
+    /// The time that a remote peer needs to regain full trust after it was caught lying. Trust is restored only if the outcomes that the peer publishes
+    /// accurately predict later local observations.
     /// </summary>
     public static readonly TimeSpan RecoveryTime = TimeSpan.FromDays(1);
 
@@ -39,8 +39,9 @@ internal static class TrustRules
     public static double GetDecayFactor(TimeSpan age) => Math.Pow(0.5, Math.Max(0, age / HalfLife));
 
     /// <summary>
-    /// Returns true if a remote peer's published outcomes match local observations less often than random guesses would, with high statistical confidence.
-    /// Three kinds of published data are tested separately: the totals for capability search, the runs, and the most recent outcomes.
+    /// Returns true if a remote peer's published results agree with this peer's observations less often than random guesses would. The difference must be
+    /// statistically significant. Three kinds of published data are tested separately: the success counts used for search ranking, the recorded runs, and the
+    /// most recent results.
     /// </summary>
     public static bool IsLying(PeerEvidence record)
     {
@@ -57,39 +58,40 @@ internal static class TrustRules
     }
 
     /// <summary>
-    /// Returns true if enough of an author's published outcomes have been checked against what this peer observed later, and most of them proved correct.
+    /// Returns true if most of an author's published results matched this peer's later observations. A minimum number of results must have been compared.
     /// </summary>
     public static bool IsVerified(PeerEvidence record) => record.Predictions.Count >= MinEvidence && record.Predictions.For > record.Predictions.Against;
 
     /// <summary>
-    /// Returns the vote weight, from 0 to 1, of an unverified author. An author is verified once its published outcomes have predicted what this peer observed
-    /// later. The weight is 1 while no author is verified, and it falls as more authors are verified. It reaches 0 when the total weight of the verified
-    /// authors is twice the number of confirmations that an author needs.
+    /// Returns how much an unverified author's opinion counts, from 0 to 1. An author becomes verified once its published results have correctly predicted this
+    /// peer's later observations. The return value is 1 while no author is verified, and it falls as more authors are verified. It is 0 once the verified
+    /// authors' combined weight reaches a threshold. That threshold is twice the number of authors required to confirm another author's results.
     /// </summary>
     public static double GetUnverifiedWitnessWeight(double verified, int confirmations) => Math.Clamp(1 - (verified / (2 * Math.Max(1, confirmations))), 0, 1);
 
     /// <summary>
-    /// Returns true if there is enough evidence to judge an author. Either enough of the author's published outcomes have been compared with local
-    /// observations, or enough independent authors agree with those outcomes.
+    /// Returns true if there is enough evidence to judge a peer by the outcomes that it publishes. This requires either enough comparisons with local
+    /// observations, or enough independent peers that report the same outcomes.
     /// </summary>
     public static bool HasEvidence(PeerEvidence record, int confirmations) =>
         record.Predictions.Count >= MinEvidence || record.Agreement.Count >= MinEvidence || IsConfirmed(record, confirmations);
 
     /// <summary>
-    /// Returns the factor that reduces trust in an author that may only be copying this peer's published outcomes. The factor is 1 if the author has correctly
-    /// predicted outcomes before this peer observed them, or if other authors confirm the author. Otherwise the factor is 0.5.
+    /// Returns the factor by which trust in an author is multiplied, to guard against authors that merely copy this peer's published outcomes. The factor is 1
+    /// if the author correctly predicted outcomes before this peer observed them. It is also 1 if other authors confirm the author's outcomes. Otherwise the
+    /// factor is 0.5.
     /// </summary>
     public static double GetVerificationFactor(PeerEvidence record, int confirmations) => IsVerified(record) || IsConfirmed(record, confirmations) ? 1 : 0.5;
 
     /// <summary>
-    /// Returns true if enough other authors agree with an author's published outcomes. Those that agree must also outnumber those that disagree.
+    /// Returns true if enough other authors agree with the outcomes that one author published. In addition, more authors must agree than disagree.
     /// </summary>
     public static bool IsConfirmed(PeerEvidence record, int confirmations) =>
         record.Consensus.For >= confirmations && record.Consensus.For > record.Consensus.Against;
 
     /// <summary>
-    /// Returns true if an author has been caught lying, or if other authors or local observations contradict its published outcomes. Such an author does not
-    /// get the provisional trust weight that new authors can receive.
+    /// Returns true if an author has been caught lying. Also returns true if the author's published outcomes are contradicted by other authors or by local
+    /// observations. Such an author does not get the initial trust that new authors can receive.
     /// </summary>
     public static bool IsDoubted(PeerEvidence record) =>
         record.LieDetectedAt is not null || record.Consensus.Against > record.Consensus.For || record.Agreement.UpperBound(Z) < 0.5;
@@ -117,9 +119,9 @@ internal static class TrustRules
     }
 
     /// <summary>
-    /// Returns the raw trust score at which an author gets full trust weight. This threshold is half of the median score of the authors. It is relative because
-    /// outcomes are noisy, so even honest authors are sometimes wrong. Using the median prevents a few authors from raising the threshold by copying this
-    /// peer's outcomes to get high scores.
+    /// Returns the score that an author (a peer that publishes outcomes) needs in order to be fully trusted. The threshold is half of the median of the
+    /// authors' positive scores, but has a fixed minimum. It is relative because even honest authors are sometimes wrong. A few authors could get high scores
+    /// by copying this peer's outcomes, but that barely moves the median.
     /// </summary>
     /// <param name="rawScores">The raw scores of the authors that set the standard. Only positive scores are used.</param>
     public static double GetReferenceScore(IEnumerable<double> rawScores) =>

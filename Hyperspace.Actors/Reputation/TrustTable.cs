@@ -90,7 +90,7 @@ internal sealed class TrustTable
         : _rows.TryGetValue(peerId, out var row) ? row.Earned
         : 0;
 
-    /// <summary>Returns the weight, from 0 to 1, of an author's vote when authors judge each other's published outcomes.</summary>
+    /// <summary>Returns how much an author's opinion counts, from 0 to 1, when authors' published results are checked against each other.</summary>
     public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
 
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>

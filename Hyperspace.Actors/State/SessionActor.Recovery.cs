@@ -47,8 +47,8 @@ internal sealed partial class SessionActor
     }
 
     /// <summary>
-    /// Starts a timeout for a direct payment, which is a payment that is not tied to a call. The timeout is needed only in a cluster. In a cluster, the payment
-    /// may run in another process, which can fail while this session keeps running.
+    /// Starts a timeout for a direct payment, which is a payment that is not tied to a call. The timeout is needed only in a cluster. There, another process
+    /// may handle the payment, and that process can fail while this session keeps running.
     /// </summary>
     private void WatchPayment(SessionEvents.AmountReserved reservation)
     {
@@ -64,8 +64,8 @@ internal sealed partial class SessionActor
         reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal);
 
     /// <summary>
-    /// Polls for the end of the calls that were in progress when this session was restored from its journal. The query goes to the cluster's gateway process.
-    /// Polling is needed because a call's outcome may have been sent to a process that no longer exists.
+    /// Asks the cluster's gateway process which calls have ended, among those that were in progress when this session was restored from its journal. This
+    /// polling is needed because a call's outcome may have been sent to a process that no longer exists.
     /// </summary>
     private void PollRecoveredCalls()
     {

@@ -14,10 +14,10 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.State;
 
 /// <summary>
-/// The persistent actor for one session. Each event is persisted before the reply is sent, except that a free operation is persisted only when it ends. The
-/// actor never passivates while part of the budget is reserved. An open reservation found during recovery therefore means that a crash interrupted its
-/// operation. If no payment can have been made for that operation, the reserved amount is released. Otherwise the actor asks the payment channel how much was
-/// paid, and charges the session that amount. The actor also polls the payment channel about payments that may still be refunded.
+/// The persistent actor for one session. Each event is persisted before the reply is sent, except that an operation that costs nothing is persisted only when
+/// it ends. The actor never passivates while part of the budget is reserved. If an amount is still reserved when the actor recovers, a crash must therefore
+/// have interrupted an operation. If that operation cannot have been paid for, the reserved amount is released. Otherwise the actor asks the payment channel
+/// how much was paid, and charges the session that amount. The actor also polls the payment channel about payments that may still be refunded.
 /// </summary>
 internal sealed partial class SessionActor : JournaledActor, IWithTimers
 {
@@ -166,8 +166,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Saves a snapshot. The snapshot includes free operations that are still running, which are normally not journaled until they end. Their budget
-    /// reservations are therefore persisted first.
+    /// Saves a snapshot. An operation that costs nothing is normally not journaled until it ends, but the snapshot includes such operations while they are
+    /// running. Their budget reservations are therefore persisted before the snapshot is saved.
     /// </summary>
     private void TakeSnapshot()
     {

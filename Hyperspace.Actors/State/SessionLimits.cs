@@ -68,7 +68,7 @@ internal static class SessionLimits
             };
     }
 
-    /// <summary>Returns the number of bytes that a step counts toward <see cref="MaxTraceTextBytes"/>.</summary>
+    /// <summary>Returns the size of a step's input and output in bytes, as counted against <see cref="MaxTraceTextBytes"/>.</summary>
     public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);
 
     /// <summary>Returns the UTF-8 size of a string, or 0 for null and for <see cref="OmittedPlaceholder"/>.</summary>

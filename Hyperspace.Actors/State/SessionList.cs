@@ -5,7 +5,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Lists sessions by reading the journal. Each session is a separate actor, so no other index of sessions exists.</summary>
+/// <summary>Lists sessions by reading the journal. The journal is the only index of sessions, because each session is a separate actor.</summary>
 public static class SessionList
 {
     /// <summary>Returns the ids of the most recent sessions, newest first.</summary>

@@ -24,8 +24,8 @@ public sealed record SessionOptions
     public TimeSpan MaxResolveDelay { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// How long a session waits for a direct payment (one that is not tied to a call) before polling for its outcome. The time starts when the amount is
-    /// reserved. This setting applies only in a cluster. The timeout expires only if the process that runs the payment has failed.
+    /// How long a session waits for a direct payment (one that is not tied to a call) before polling for its outcome. The wait starts when the amount is
+    /// reserved. This setting applies only in a cluster. Normally the payment finishes in time, unless the process that makes it has failed.
     /// </summary>
     public TimeSpan PaymentTimeout { get; init; } = TimeSpan.FromSeconds(75);
 }

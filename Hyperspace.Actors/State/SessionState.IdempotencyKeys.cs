@@ -99,7 +99,8 @@ internal sealed partial record SessionState
     }
 
     /// <summary>
-    /// Records that an operation has completed, if the operation has an idempotency key. The operation must be the last step in the session's trace.
+    /// Records that an operation has completed. Does nothing unless the operation has an idempotency key. The operation must be the last step in the session's
+    /// trace.
     /// </summary>
     private SessionState CompleteIdempotentOperation(SessionEvents.AmountReserved reserved, bool keepKey, KeptAnswer? result) =>
         reserved.IdempotencyKey is not { } key ? this
@@ -134,6 +135,6 @@ internal sealed partial record SessionState
 
     private static KeptAnswer ToReceiptOnly(KeptAnswer result) => new() { Receipt = result.Receipt };
 
-    /// <summary>Returns the number of bytes that a cached result counts toward <see cref="SessionLimits.MaxResultCacheBytes"/>.</summary>
+    /// <summary>Returns the size of a cached result in bytes, as counted against <see cref="SessionLimits.MaxResultCacheBytes"/>.</summary>
     public static int GetResultBytes(KeptAnswer? result) => result?.Outcome?.CalculateSize() ?? 0;
 }

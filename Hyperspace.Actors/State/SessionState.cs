@@ -40,15 +40,17 @@ internal sealed partial record SessionState
     /// <summary>The budget reservations that have not yet been charged or released.</summary>
     public ImmutableDictionary<string, SessionEvents.AmountReserved> Open { get; init; } = ImmutableDictionary<string, SessionEvents.AmountReserved>.Empty;
 
-    /// <summary>The ids of the budget reservations that have been charged or released. Each has one entry in <see cref="Trace"/>.</summary>
+    /// <summary>
+    /// The ids of the budget reservations that have been charged or released. Each reservation has one step in the session's <see cref="Trace"/>.
+    /// </summary>
     public ImmutableHashSet<string> Completed { get; init; } = [];
 
     /// <summary>The completed operations, in order.</summary>
     public ImmutableList<TraceStep> Trace { get; init; } = [];
 
     /// <summary>
-    /// The operations that were charged but may still be refunded. Each entry holds the payment channel to poll for the refund, and the operation's index in
-    /// <see cref="Trace"/>.
+    /// The operations that were charged but may still be refunded. Each entry identifies the payment channel to poll for the refund. It also holds the
+    /// operation's index in <see cref="Trace"/>.
     /// </summary>
     public ImmutableDictionary<string, (string ChannelKey, int Step)> Refundable { get; init; } =
         ImmutableDictionary.Create<string, (string, int)>(StringComparer.Ordinal);

@@ -74,7 +74,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
         }
     }
 
-    /// <summary>Calls the worker that was selected for a step. If the call was already made, retrieves its outcome instead.</summary>
+    /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
     public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker)
     {
         var (remaining, limit) = (GetRemainingTime(state), GetCostLimit(state, step));
@@ -131,8 +131,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
 
     /// <summary>
     /// Returns the maximum amount that a step may spend. A step without its own budget can normally use the task's whole remaining budget, because the session
-    /// checks the worker's price before paying. A step that runs a nested plan has no known price, so it gets only a share. That share is 90% of the remaining
-    /// budget, divided by the number of unfinished steps. The other 10% is held back for later steps.
+    /// checks the worker's price before paying. A step that runs a nested plan has no known price, so it gets only a share. To compute that share, 10% of the
+    /// remaining budget is held back for later steps, and the rest is split equally among the unfinished steps.
     /// </summary>
     private static Amount GetCostLimit(TaskState state, StepState step)
     {

@@ -134,7 +134,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void Apply(ITaskEvent evt) => _execution = _execution.Apply(evt);
 
-    /// <summary>Stores the new state of the task's state machine, and performs the actions that the state machine has queued.</summary>
+    /// <summary>Stores the state machine's new state and performs the actions that it has queued for the task.</summary>
     /// <param name="decided">The state after the decision.</param>
     /// <param name="waiter">A caller that waits for the final view once the decision is persisted, and receives the refusal if the write fails.</param>
     private void Execute(TaskExecution decided, IActorRef? waiter = null)

@@ -20,7 +20,7 @@ internal sealed class TaskBudget(TaskServices services)
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Completes a task request with values from the session that pays for the task: the default budget and the list of ancestor tasks. Returns the updated
+    /// Fills in the default budget and the list of ancestor tasks in a task request. Both come from the session that pays for the task. Returns the updated
     /// request or a <see cref="Refusal"/>.
     /// </summary>
     public async Task<Reply<TaskRequest>> ResolveBudgetAsync(TaskRequest request)

@@ -25,8 +25,8 @@ public static class TasksExtensions
     /// <summary>
     /// Registers <see cref="ActorKeys.Tasks"/> and <see cref="ActorKeys.Workers"/>. Requires the <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
     /// <see cref="IRpc"/> and <see cref="TimeProvider"/> services. Call <see cref="ReputationExtensions.AddTrust"/> and register <see cref="ActorKeys.Gossip"/>
-    /// first. The actors for sessions, tools and learning can be registered later. On the mesh, register <see cref="TaskOffers.Topic"/> as the validator for
-    /// topics with the prefix <see cref="Topics.TasksPrefix"/>.
+    /// first. The actors for sessions, tools and learning can be registered later. The caller must also register <see cref="TaskOffers.Topic"/> as the
+    /// validator for gossip topics with the prefix <see cref="Topics.TasksPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithTasks(this AkkaConfigurationBuilder builder)
     {

@@ -154,7 +154,10 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Returns whether a subscriber's mailbox is full. The limit bounds the memory of a slow subscriber without affecting other subscribers.</summary>
+    /// <summary>
+    /// Returns whether a subscriber's mailbox is full. Limiting each mailbox keeps a slow subscriber from using too much memory, and does not affect other
+    /// subscribers.
+    /// </summary>
     private static bool IsMailboxFull(IActorRef subscriber) =>
         subscriber is ActorRefWithCell { Underlying.NumberOfMessages: >= TransportLimits.MaxQueuedMessages };
 

@@ -7,8 +7,8 @@ namespace Hyperspace.Actors.Transport;
 internal static class LightLimits
 {
     /// <summary>
-    /// The number of connections above which a peer started with <c>--profile light</c> begins closing connections. Such a peer needs few neighbors. Overrides
-    /// <c>SwitchLimits.HighWater</c>.
+    /// For a peer started with <c>--profile light</c>, the connection count above which the peer begins closing connections. Such a peer needs few neighbors.
+    /// Overrides <c>SwitchLimits.HighWater</c>.
     /// </summary>
     public const int HighWater = 48;
 

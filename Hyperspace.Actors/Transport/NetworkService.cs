@@ -4,8 +4,9 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Starts the network before the actors start, and stops the network after the actors stop. No actor can therefore use a closed network. The protocols are a
-/// constructor parameter so that dependency injection creates them before the network starts. They are thus registered before any remote peer can request them.
+/// Starts the network before the actors start, and stops the network after the actors stop. As a result, no actor ever uses a closed network. The protocols are
+/// a constructor parameter so that dependency injection creates them before the network starts. Their handlers are thus registered before any remote peer
+/// connects.
 /// </summary>
 internal sealed class NetworkService(Libp2pSwitch network, NetworkProtocols protocols) : IHostedService
 {

@@ -23,7 +23,7 @@ internal sealed class PeerReachability : IAsyncDisposable
     private readonly RelayReservationManager _reservations;
     private MdnsDiscovery? _mdns;
 
-    /// <summary>Registers the protocols. No requests are sent before <see cref="Start"/> is called.</summary>
+    /// <summary>Registers the relay and AutoNAT protocols. No requests are sent before <see cref="Start"/> is called.</summary>
     public PeerReachability(Libp2pSwitch network, PeerOptions options, KeyPair keys, TimeProvider time, ILoggerFactory loggers)
     {
         (_network, _options, _time, _loggers) = (network, options, time, loggers);

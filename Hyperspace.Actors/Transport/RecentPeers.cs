@@ -7,8 +7,8 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// The peers that this peer was recently connected to, newest first. The list is used to rejoin the network without a bootstrap peer, and holds at most
-/// <see cref="MaxPeers"/> entries. An entry is skipped after <see cref="MaxFailures"/> failed dials. While no peer is reachable, this machine is probably
-/// offline. A failing entry is therefore removed only after a connection to some other peer succeeds.
+/// <see cref="MaxPeers"/> entries. An entry is skipped after <see cref="MaxFailures"/> failed dials. Such an entry is removed only after a connection to some
+/// other peer succeeds. Until then, the failures may just mean that this machine is offline.
 /// </summary>
 internal sealed record RecentPeers
 {

@@ -37,7 +37,7 @@ public sealed class IdempotencyKeyAttribute : Attribute;
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class TakesBackAttribute(params Type[] answers) : Attribute
 {
-    /// <summary>The result types that a client may pass in place of the record.</summary>
+    /// <summary>The types of API results that a client may pass in place of the annotated record.</summary>
     public IReadOnlyList<Type> Answers { get; } = answers;
 }
 

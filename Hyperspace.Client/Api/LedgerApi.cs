@@ -52,8 +52,8 @@ public sealed record LedgerSettlements([MaxLength(32)] string? Round = null) : I
 public sealed record LedgerCloseRound : IRequest<Settlement>;
 
 /// <summary>
-/// Returns the remaining credit that this peer extends to another peer, per currency. Any amount that this peer owes is deducted from the other peer's debt.
-/// The other peer is shown the same figures.
+/// Returns how much more another peer may owe this peer on credit, per currency. Debts in the opposite direction are deducted from the amount owed. Both peers
+/// see the same figures.
 /// </summary>
 /// <param name="Peer">The ID of the other peer.</param>
 [Method("ledger.credit"), Repeatable]
@@ -171,7 +171,7 @@ public sealed record Audit(bool Ok, long Events, long Entries, int Channels, int
 /// <param name="Count">The number of skipped events.</param>
 public sealed record SkippedEvents(string Manifest, long Count);
 
-/// <summary>The settlements of this peer and of other peers.</summary>
+/// <summary>The net debt statements issued by this peer and by other peers.</summary>
 /// <param name="Own">This peer's settlements, newest first.</param>
 /// <param name="Heard">The settlements received from other peers, newest first. These settlements do not affect any balance.</param>
 /// <param name="Pairs">A comparison for each pair of peers that list each other as counterparties.</param>
@@ -184,7 +184,7 @@ public sealed record Settlements(IReadOnlyList<Settlement> Own, IReadOnlyList<Se
 /// <param name="Lines">The settlement lines, one per counterparty and currency.</param>
 public sealed record Settlement(string PeerId, string Round, bool Published, IReadOnlyList<SettlementLine> Lines);
 
-/// <summary>One line of a settlement statement: the net debt between the peer that issued the statement and one other peer.</summary>
+/// <summary>One line of a settlement statement. It gives the net debt between the statement's author and one counterparty.</summary>
 /// <param name="Counterparty">The peer ID of the counterparty.</param>
 /// <param name="Currency">The currency of the amounts.</param>
 /// <param name="Net">The net amount for this round: positive if the counterparty owes it, negative if the counterparty is owed it.</param>

@@ -54,8 +54,8 @@ public sealed record ToolProvider(
 public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<ToolName>;
 
 /// <summary>
-/// Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. A caller that agreed to an earlier, lower price gets the
-/// error PRICE_CHANGED and pays nothing.
+/// Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to an earlier, lower price, its
+/// call fails with PRICE_CHANGED and costs nothing.
 /// </summary>
 /// <param name="Name">The tool's name or ID.</param>
 /// <param name="Price">The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool.</param>

@@ -32,9 +32,9 @@ public static class MatrixCommands
     public sealed record Feedback(string Id, string Query, int Vote);
 
     /// <summary>
-    /// Records whether each tool, skill or agent that a local run used for a query succeeded. These outcomes are not gossiped individually. Instead, they are
-    /// added to the search ranking statistics that this peer publishes next. Replies with <see cref="RunObserved"/> once the outcomes are persisted. No reply
-    /// is sent if the write fails.
+    /// Records the success or failure of each tool, skill or agent that a local run used for a query. These outcomes are not gossiped individually. Instead,
+    /// they are added to the search ranking statistics that this peer publishes next. Replies with <see cref="RunObserved"/> once the outcomes are persisted.
+    /// No reply is sent if the write fails.
     /// </summary>
     /// <param name="RunId">The run ID, which prevents the same run from being counted twice.</param>
     /// <param name="Query">The input of the run.</param>

@@ -64,7 +64,7 @@ public static class MemoryCommands
     /// <param name="Key">The encryption key for private notes as 64 hex digits, or null to use this peer's current key.</param>
     public sealed record Restore(string? Key = null)
     {
-        /// <summary>Returns only the type name, so that the key never appears in logs.</summary>
+        /// <summary>Returns only the type name, so that the encryption key is never logged.</summary>
         public override string ToString() => nameof(Restore);
     }
 

@@ -121,8 +121,8 @@ public static class PayerChannelCommands
     public sealed record ApplyRefund(ChannelKey ChannelKey, string RequestId, byte[] Record, SessionId? SessionId = null) : IPayerChannelMessage;
 
     /// <summary>
-    /// Gets the voucher that was already signed for a paid or in-flight request. The caller can use the voucher to ask the payee for the result again. No new
-    /// voucher is signed. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
+    /// Gets the voucher that was already signed for a request that is paid or still in flight. With this voucher, the caller can ask the payee to resend the
+    /// request's result. No new voucher is signed. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record GetVoucher(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
 
@@ -139,7 +139,7 @@ public enum PaymentOutcome
     /// <summary>The payee accepted the voucher.</summary>
     Accepted,
 
-    /// <summary>The payee rejected the voucher, or the voucher was never sent. The amount is available again.</summary>
+    /// <summary>The payee rejected the voucher, or the voucher was never sent. The payer can spend the amount again.</summary>
     Refused,
 
     /// <summary>The outcome is not known yet. The amount stays reserved and is not paid again.</summary>
@@ -155,7 +155,7 @@ public sealed record PaymentStatus(string RequestId, PaymentOutcome Outcome, Amo
     /// <summary>The amount that the payee refunded because the call failed.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>Whether the payment may still be refunded. This is the case if the payee is still serving the call or could not be asked about it.</summary>
+    /// <summary>Whether the payment may still be refunded. True if the payee is still serving the call, or if the payee could not be reached.</summary>
     public bool MayBeRefunded { get; init; }
 }
 
@@ -222,9 +222,9 @@ public static class ChannelListCommands
     public sealed record AddPayer(ChannelKey ChannelKey);
 
     /// <summary>
-    /// Asks whether this peer can accept a new incoming channel or an increase in a channel's deposit. The request is approved if the total of the payer's
-    /// deposits that are backed by credit stays within the payer's credit limit. The command is persisted and idempotent. Replies with
-    /// <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
+    /// Asks whether this peer can accept a new incoming channel or an increase in a channel's deposit. Deposits that are not held in an escrow are made on
+    /// credit. The request is approved if the payer's total of such deposits stays within its credit limit. The command is persisted and idempotent. Replies
+    /// with <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
     /// </summary>
     public sealed record AdmitPayee(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
 

@@ -40,7 +40,7 @@ public sealed record ChargeAuthorization(
 )
 {
     /// <summary>
-    /// The unique ID of this payment authorization, made from its chain, token and nonce. Because of this ID, an authorization is counted only once, even if a
+    /// The unique ID of this payment authorization, made from its chain, token and nonce. The ID ensures that an authorization is counted only once, even if a
     /// client sends it in several different payment headers.
     /// </summary>
     public string PaymentId => $"{ChainId}:{Token}:{Nonce}";
@@ -54,9 +54,9 @@ public static class ChargeCommands
 {
     /// <summary>
     /// Accepts a verified payment authorization for one request, and persists the authorization before replying. Replies with <see cref="ChargeAccepted"/> or a
-    /// <see cref="Refusal"/>. CONFLICT means that the authorization was used for another request. ALREADY_SERVED means that the authorization was already used,
-    /// and anyone may now be able to copy it from the chain. PAYER_OWES means that the payer's earlier payments could not be settled. PAYMENT_INSUFFICIENT
-    /// means that the payer lacks the funds. RATE_LIMITED means that the payer has too many unsettled payments.
+    /// <see cref="Refusal"/>. CONFLICT means that the authorization was used for another request. ALREADY_SERVED means that the authorization was already used.
+    /// It may be public on the chain by now, so it no longer proves who the caller is. PAYER_OWES means that the payer's earlier payments could not be settled.
+    /// PAYMENT_INSUFFICIENT means that the payer lacks the funds. RATE_LIMITED means that the payer has too many unsettled payments.
     /// </summary>
     /// <param name="PayerKey">The key of the payer who signed the authorization.</param>
     /// <param name="Authorization">The signed authorization.</param>
@@ -88,7 +88,7 @@ public static class ChargeCommands
 
     /// <summary>
     /// Records that the tool failed for a paid request, and waives the charge. Waivers are limited, so that a payer cannot get free work by provoking failures.
-    /// The total waived can be as high as the total that the payer has paid for successful calls. Beyond that, a few extra calls per day are waived. This
+    /// Charges are waived until their total reaches what the payer has paid for successful calls. Beyond that, only a few more charges per day are waived. This
     /// command is idempotent. Replies with <see cref="ChargeEnded"/>.
     /// </summary>
     /// <param name="PayerKey">The key of the payer.</param>
@@ -99,12 +99,12 @@ public static class ChargeCommands
     public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason, int Status, string BodyHash) : IChargeMessage
     {
         /// <summary>
-        /// Whether the payer has already been informed that the failed call will not be charged. If true, the charge must be waived. The payer is informed
-        /// early if the decision to waive the charge takes too long.
+        /// Whether the payer has already been informed that the failed call will not be charged. If true, the charge must be waived. When the decision on the
+        /// charge takes too long, the payer is informed without waiting for that decision.
         /// </summary>
         public bool PayerWasNotified { get; init; }
 
-        /// <summary>The result to store for the payer in case the charge is not waived. Null if there is no result to store.</summary>
+        /// <summary>The result to store for the payer if the failed call is not refunded. Null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
 
@@ -150,13 +150,13 @@ public sealed record ChargeView(PayerKey PayerKey, int Payments, Amount Unsettle
 public static class ChargedPayerCommands
 {
     /// <summary>
-    /// Adds a payer to the persistent list of payers with unsettled HTTP payments. Sent before any payment from that payer is accepted. Whenever this peer
-    /// starts, it starts the actor that manages each listed payer's payments. Replies with <see cref="ChargedPayerListed"/>.
+    /// Adds a payer to the persistent list of payers with unsettled HTTP payments. Sent before any payment from that payer is accepted. At startup, this peer
+    /// uses the list to start an actor for each payer, which manages that payer's payments. Replies with <see cref="ChargedPayerListed"/>.
     /// </summary>
     public sealed record Add(PayerKey PayerKey);
 
     /// <summary>
-    /// Removes a payer from the persistent list of payers with unsettled HTTP payments, after all its payments are settled. Replies with
+    /// Removes a payer from the persistent list of payers with unsettled HTTP payments. Sent once all of that payer's payments are settled. Replies with
     /// <see cref="ChargedPayerListed"/>.
     /// </summary>
     public sealed record Remove(PayerKey PayerKey);

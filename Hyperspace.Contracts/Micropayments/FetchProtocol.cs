@@ -51,8 +51,8 @@ public static class FetchCommands
     public sealed record Resolve(string ChannelKey, string ReservationId);
 
     /// <summary>
-    /// The prefix that marks a session's budget reservation as belonging to an HTTP request. A reservation normally stores the key of a payment channel. For an
-    /// HTTP request, it stores this prefix followed by the request's idempotency key instead.
+    /// The prefix that marks a session's budget reservation as belonging to an HTTP request. Each reservation has a field that normally holds the key of a
+    /// payment channel. For an HTTP request, that field holds this prefix followed by the request's idempotency key.
     /// </summary>
     public const string ChannelPrefix = "fetch:";
 }

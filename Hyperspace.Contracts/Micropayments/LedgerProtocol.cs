@@ -14,8 +14,8 @@ public sealed record LedgerAmount(string Units, string Currency);
 public static class LedgerCommands
 {
     /// <summary>
-    /// Starts the ledger's background work. The ledger then reads new events from the payments journal, ends settlement periods (rounds), and receives other
-    /// peers' settlement statements. No reply is sent.
+    /// Starts the ledger's background work. This work consists of reading new events from the payments journal, ending settlement periods (rounds), and
+    /// receiving other peers' settlement statements. No reply is sent.
     /// </summary>
     public sealed record Start;
 
@@ -145,7 +145,7 @@ public sealed record SettlementLineView(string Counterparty, LedgerAmount Net, L
 /// <param name="Published">Whether the settlement has been published to the network. Always true for settlements from other peers.</param>
 public sealed record SettlementView(string PeerId, string Round, IReadOnlyList<SettlementLineView> Lines, bool Published);
 
-/// <summary>A comparison of two peers' statements of the debt between them, for one settlement period (round).</summary>
+/// <summary>A comparison of what two peers each say they owe one another for one settlement period (round).</summary>
 /// <param name="Round">The round ID.</param>
 /// <param name="Peer">The ID of the first peer.</param>
 /// <param name="Counterparty">The ID of the second peer.</param>
@@ -168,7 +168,7 @@ public sealed record SettlementPair(
     bool PositionsAgree
 );
 
-/// <summary>The settlements of this peer and of other peers.</summary>
+/// <summary>The net debt statements issued by this peer and by other peers.</summary>
 /// <param name="Local">This peer's settlements, newest first.</param>
 /// <param name="Received">The verified settlements from other peers, newest first. These settlements do not affect any balance.</param>
 /// <param name="Pairs">A comparison for each pair of peers that list each other as counterparties.</param>

@@ -31,8 +31,8 @@ public static class PayeeChannelCommands
 
     /// <summary>
     /// Starts accepting payments on a channel that a payer has already created in the escrow contract of a configured chain. The channel must pay this peer's
-    /// wallet in the token configured for that chain. The channel must not be finalized or have a pending close request. The payer ID is
-    /// <c>eip155:{chainId}:{0x…}</c>. Like the <see cref="Open"/> command, this command is idempotent, and it has the same replies.
+    /// wallet and use the token that is configured for that chain. The channel must not be finalized or have a pending close request. The payer ID is
+    /// <c>eip155:{chainId}:{0x…}</c>. This command is idempotent and has the same replies as the <see cref="Open"/> command.
     /// </summary>
     public sealed record OpenOnChain(ChannelId ChannelId, ulong ChainId, ChannelDomain Domain) : IPayeeChannelMessage;
 
@@ -44,7 +44,10 @@ public static class PayeeChannelCommands
     public sealed record Accept(ChannelId ChannelId, PayerId PayerPeerId, string RequestId, Voucher Voucher, Amount Price, string? Memo = null)
         : IPayeeChannelMessage
     {
-        /// <summary>Whether the payment is for one tool run, whose outcome is reported later with <see cref="Delivered"/> or <see cref="Refund"/>.</summary>
+        /// <summary>
+        /// Whether the payment is for a single tool call. If so, the call's outcome is reported later with a <see cref="Delivered"/> or <see cref="Refund"/>
+        /// command.
+        /// </summary>
         public bool IsForToolRun { get; init; }
 
         /// <summary>The tool that the voucher pays for, or null if the payment is not for a tool.</summary>
@@ -52,8 +55,8 @@ public static class PayeeChannelCommands
     }
 
     /// <summary>
-    /// Verifies a voucher that is not tied to a request, and adds the new funds to the channel's balance. If the voucher does not exceed the total already
-    /// accepted, it is acknowledged but has no effect. The replies are the same as for the <see cref="Accept"/> command.
+    /// Verifies a voucher that is not tied to a request, and adds the new funds to the channel's balance. If the voucher's cumulative amount does not exceed
+    /// the total already accepted, the voucher is acknowledged but has no effect. The replies are the same as for the <see cref="Accept"/> command.
     /// </summary>
     public sealed record AddToBalance(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage;
 
@@ -65,9 +68,9 @@ public static class PayeeChannelCommands
     public sealed record Spend(ChannelId ChannelId, PayerId PayerId, string RequestId, Amount Amount, string? Memo = null) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Refunds the price of a failed tool call to the channel's balance, and persists the refund before the reply. A payer's refunds are limited to what it has
-    /// paid for successful calls, plus a small daily amount. This limit prevents a payer from getting free work by provoking failures. This command is
-    /// idempotent. Replies with <see cref="CallRefunded"/>, or with a <see cref="Refusal"/> if the price is not refunded.
+    /// Refunds the price of a failed tool call to the channel's balance, and persists the refund before the reply. A payer's total refunds cannot exceed the
+    /// total that it has paid for successful calls, plus a small daily allowance. This limit prevents a payer from getting free work by provoking failures.
+    /// This command is idempotent. Replies with <see cref="CallRefunded"/>, or with a <see cref="Refusal"/> if the price is not refunded.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The payer's ID.</param>
@@ -79,7 +82,7 @@ public static class PayeeChannelCommands
         /// <summary>The tool that failed, or null if unknown.</summary>
         public string? Tool { get; init; }
 
-        /// <summary>The result of the call, including the refund record, or null if the result was lost.</summary>
+        /// <summary>The result of the call, including the signed record of its refund. Null if the result was lost.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
 
@@ -145,10 +148,10 @@ public static class PayeeChannelCommands
 /// <summary>The EIP-712 domain name of a channel's vouchers. The domain version is always "1".</summary>
 public enum ChannelDomain
 {
-    /// <summary>The domain name <c>EVM Payment Channel</c>, as defined by the draft-evm-session specification.</summary>
+    /// <summary>The EIP-712 domain name <c>EVM Payment Channel</c>, as defined by the draft-evm-session specification.</summary>
     Native,
 
-    /// <summary>The domain name <c>Tempo Stream Channel</c>, as used by <c>sessionLegacy</c> in the mppx library.</summary>
+    /// <summary>The EIP-712 domain name <c>Tempo Stream Channel</c>, which the mppx library uses for <c>sessionLegacy</c> channels.</summary>
     Legacy,
 }
 
@@ -180,8 +183,8 @@ public enum ChannelPhase
 public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered) : IVoucherReply
 {
     /// <summary>
-    /// Whether the request was paid before the channel's actor last restarted. Such a request may already have been served before a crash, so the tool must not
-    /// be started for it again. A run that is still in progress can continue.
+    /// Whether the request was paid before the channel's actor last restarted. The tool may already have run for such a request before a crash, so it must not
+    /// be started again. If the tool is still running, it can continue.
     /// </summary>
     public bool WasPaidBeforeRecovery { get; init; }
 }
@@ -240,11 +243,12 @@ public sealed record PayeeChannelView(
     /// <summary>The signed refund for the request whose ID was given in the query, or null if that request was not refunded.</summary>
     public byte[]? RequestRefund { get; init; }
 
-    /// <summary>Whether the tool is still running for the request whose ID was given in the query. If so, the call can still fail.</summary>
+    /// <summary>Whether the tool call that the query asked about is still running. If so, the call can still fail.</summary>
     public bool RequestRunning { get; init; }
 
     /// <summary>
-    /// Whether the outcome was lost for the request whose ID was given in the query. This happens if this peer's process exits while the tool is running.
+    /// Whether the result of a request was lost. The request is the one whose ID was given in the query. A result is lost if this peer's process exits while
+    /// the tool is running.
     /// </summary>
     public bool RequestLost { get; init; }
 }

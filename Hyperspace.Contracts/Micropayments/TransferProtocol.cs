@@ -29,7 +29,7 @@ public enum TransferStep
     /// <summary>The payee has confirmed the new channel.</summary>
     Done,
 
-    /// <summary>The transfer stopped because of an error. Any refunded amount remains in this peer's wallet.</summary>
+    /// <summary>The transfer stopped because of an error. Any refund from the original channel stays in this peer's wallet.</summary>
     Failed,
 }
 

@@ -27,8 +27,8 @@ public static class ReplaySources
     public const string Recent = "recent";
 
     /// <summary>
-    /// The name of the reputation check for the success and failure counts that another peer publishes for search ranking. The check compares those counts with
-    /// the latest local observations. Note that a peer can pass this check merely by copying the locally observed outcomes.
+    /// The name of a reputation check that compares another peer's search ranking statistics with the latest local observations. The statistics are success and
+    /// failure counts. A remote peer can pass this check merely by copying the outcomes that the local peer publishes.
     /// </summary>
     public const string Matrix = "matrix";
 
@@ -36,8 +36,9 @@ public static class ReplaySources
     private const string PredictionsPrefix = "foretold:";
 
     /// <summary>
-    /// Returns the name of the reputation check that compares another peer's runs of a task type with local observations. The same outcomes are also checked as
-    /// part of that peer's search ranking statistics. To avoid double counting, the results of the two checks are not added together.
+    /// Returns the name of the reputation check for one task type. The check compares the runs that another peer published with local observations. A second
+    /// check covers the same outcomes, because peers also publish them as search ranking statistics. To avoid double counting, the results of the two checks
+    /// are not added together.
     /// </summary>
     public static string TaskType(string taskType) => TaskTypePrefix + taskType;
 
@@ -51,7 +52,7 @@ public static class ReplaySources
     /// </summary>
     public static string Predictions(string source) => PredictionsPrefix + source;
 
-    /// <summary>Returns whether the name of a reputation check was created by the <see cref="Predictions"/> method.</summary>
+    /// <summary>Returns whether a name refers to a reputation check that scores a peer's predictions (see <see cref="Predictions"/>).</summary>
     public static bool IsPredictions(string source) => source.StartsWith(PredictionsPrefix, StringComparison.Ordinal);
 }
 
@@ -66,7 +67,7 @@ public static class ReputationCommands
     /// <param name="Replays">The absolute counts, with one entry per author.</param>
     public sealed record Replayed(string Source, IReadOnlyList<Replay> Replays);
 
-    /// <summary>Reports how accurately other peers' published data predicted the latest local run outcomes. No reply is sent.</summary>
+    /// <summary>Reports how well the outcomes that other peers published predicted the outcomes of this peer's latest runs. No reply is sent.</summary>
     /// <param name="Source">The source name: <see cref="ReplaySources.Matrix"/> or a result of <see cref="ReplaySources.TaskType"/>.</param>
     /// <param name="Added">The counts to add, with one entry per author.</param>
     public sealed record Predicted(string Source, IReadOnlyList<Replay> Added);
@@ -95,7 +96,7 @@ public static class ReputationCommands
     /// <summary>Gets a peer's reputation and the evidence behind it. Replies with <see cref="ReputationView"/>.</summary>
     public sealed record Get(string PeerId);
 
-    /// <summary>Gets the reputations of several peers, without evidence. Replies with <see cref="PeerReputations"/>.</summary>
+    /// <summary>Gets the reputations of several peers, without the supporting evidence. Replies with <see cref="PeerReputations"/>.</summary>
     public sealed record GetReputations(IReadOnlyList<string> PeerIds);
 }
 

@@ -87,7 +87,7 @@ public static class TrajectoryCommands
         public string TaskType => Run.TaskType;
     }
 
-    /// <summary>Gets the task inputs (goals) that the agent should practice next. Replies with <see cref="CurriculumView"/>.</summary>
+    /// <summary>Gets the task inputs that the agent should practice next. Replies with <see cref="CurriculumView"/>.</summary>
     public sealed record Curriculum(string TaskType, int Limit) : ITaskTypeMessage;
 
     /// <summary>
@@ -198,7 +198,7 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     public DateTimeOffset? LearntAt { get; init; }
 }
 
-/// <summary>The playbook entries that were added or reinforced by the insights from a run.</summary>
+/// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
 public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets);
 
 /// <summary>The playbook of a task type, with the best entries first.</summary>

@@ -80,8 +80,8 @@ public static class SessionCommands
     }
 
     /// <summary>
-    /// Tells the session to find out whether a reserved amount was paid. The session polls the payment channel until the answer is known, then commits or
-    /// releases the reservation. Replies immediately with <see cref="SessionView"/>.
+    /// Tells the session to find out whether an amount reserved in its budget was actually paid. The session polls the payment channel until the answer is
+    /// known, then charges or releases the amount. Replies immediately with <see cref="SessionView"/>.
     /// </summary>
     public sealed record Resolve(SessionId SessionId, string ReservationId) : ISessionMessage;
 
@@ -93,9 +93,9 @@ public static class SessionCommands
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// Stores an operation's result that was recorded as lost but has since been recovered. Later <see cref="LookUpIdempotencyKey"/> commands return this
-    /// result. The operation's step in the session's trace is replaced, but the cost stays the same. Has no effect if the result is already known. Replies with
-    /// <see cref="SessionView"/>.
+    /// Stores the result of an operation after that result, first recorded as lost, has been recovered. Later <see cref="LookUpIdempotencyKey"/> commands
+    /// return this result. The operation's step in the session's trace is replaced, but the cost stays the same. Has no effect if the result is already known.
+    /// Replies with <see cref="SessionView"/>.
     /// </summary>
     public sealed record RestoreResult(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Result) : ISessionMessage;
 

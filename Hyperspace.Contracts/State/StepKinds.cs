@@ -1,6 +1,6 @@
 namespace Hyperspace.Contracts.State;
 
-/// <summary>The kinds of step in a session's trace that more than one component of a peer uses.</summary>
+/// <summary>The kinds of step in a session's trace. Only kinds that several components use are listed here.</summary>
 public static class StepKinds
 {
     /// <summary>A tool call.</summary>
@@ -12,6 +12,6 @@ public static class StepKinds
     /// <summary>A direct payment to a peer, made independently of any tool call.</summary>
     public const string Payment = "payment";
 
-    /// <summary>A task, including the cost of all its subtasks.</summary>
+    /// <summary>A step for a task. Its cost includes all of the subtasks.</summary>
     public const string Task = "task";
 }

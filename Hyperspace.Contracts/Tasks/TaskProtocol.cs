@@ -92,7 +92,7 @@ public static class TaskCommands
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Asks a task how much of the budget that a session reserved for the task was actually spent. Replies with <see cref="PaymentStatus"/>.</summary>
+    /// <summary>Asks a task how much it actually spent of the budget that a session reserved for it. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;
 
     /// <summary>Lists this peer's tasks, newest first. Replies with <see cref="TaskList"/>.</summary>
@@ -109,8 +109,8 @@ public static class TaskCommands
     public sealed record Plan(string Input);
 
     /// <summary>
-    /// The prefix that marks a session's budget reservation as belonging to a task. A reservation normally stores the key of a payment channel. For a task, it
-    /// stores this prefix followed by the task ID instead.
+    /// The prefix that marks a session's budget reservation as belonging to a task. Each reservation has a field that normally holds the key of a payment
+    /// channel. For a task, that field holds this prefix followed by the task ID.
     /// </summary>
     public const string ChannelPrefix = "task:";
 }

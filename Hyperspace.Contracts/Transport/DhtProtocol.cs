@@ -34,5 +34,5 @@ public sealed record DhtProvided(int Peers);
 /// <summary>A reply that reports how many other peers accepted a record.</summary>
 public sealed record DhtStored(int Peers);
 
-/// <summary>The best value found for a key. The value is null if no record was found.</summary>
+/// <summary>A reply with the best value that a DHT lookup found. The value is null if no record was found.</summary>
 public sealed record DhtValue(byte[]? Value);

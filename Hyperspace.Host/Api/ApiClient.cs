@@ -96,8 +96,8 @@ internal sealed class ApiClient : IDisposable
 
     /// <summary>
     /// Runs a call in the specified session. If no session is specified, uses a temporary session with the given budget in USDC. Calls with the same
-    /// idempotency key share one temporary session, which stays open for retries until a call returns a result. A retry with a different budget also tries that
-    /// session first. A new session is started for such a retry only if the original session has ended or has too little budget left.
+    /// idempotency key share one temporary session, which stays open for retries until a call returns a result. A retry uses that session even if it specifies
+    /// a different budget. Such a retry gets a new session only if the original one has ended or has too little budget left.
     /// </summary>
     public async Task<JsonNode?> CallInSessionAsync(
         string? sessionId,
@@ -166,7 +166,7 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>
-    /// Ends a session. A failure to end the session is printed instead of thrown. An exception would hide the outcome of the call that was made in the session.
+    /// Ends a session. If that fails, the error is printed instead of thrown. An exception would hide the outcome of the call that was made in the session.
     /// </summary>
     private async Task EndSessionAsync(string id)
     {

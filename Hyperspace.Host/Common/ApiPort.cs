@@ -53,8 +53,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     }
 
     /// <summary>
-    /// Returns the listening socket for the API server. If this process already has a socket that it used to forward connections to the previous leader, that
-    /// socket is reused without being closed.
+    /// Returns the listening socket for the API server. As a follower, this process may have used a socket to forward connections to the previous leader. If
+    /// so, that socket is reused without being closed.
     /// </summary>
     /// <exception cref="CommandException">The port is unavailable.</exception>
     public async Task<Socket> AcquireSocketAsync()
@@ -96,8 +96,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     }
 
     /// <summary>
-    /// Starts listening on the default API port in addition to this process's own port. The previous leader may have used the default port, and some clients
-    /// never try any other port.
+    /// Starts listening on the default API port in addition to this process's own port. This keeps the API reachable for clients that reached the previous
+    /// leader on the default port and never try another port.
     /// </summary>
     private void AcquireDefaultPort(IPEndPoint local)
     {

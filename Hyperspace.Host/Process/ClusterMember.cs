@@ -139,7 +139,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     /// <summary>
-    /// Waits for the given time. Returns false if this member is stopping, or if <paramref name="gateway"/> no longer describes the current leader.
+    /// Waits for the given time. Returns false if this cluster member is stopping, or if the leader has changed and no longer matches
+    /// <paramref name="gateway"/>.
     /// </summary>
     private async Task<bool> DelayAsync(TimeSpan delay, GatewayEntry? gateway = null)
     {

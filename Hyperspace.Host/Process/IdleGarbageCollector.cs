@@ -9,7 +9,7 @@ internal sealed class IdleGarbageCollector : IDisposable
     /// <summary>The delay between startup and the first garbage collection.</summary>
     public static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>The interval between checks of the allocated bytes.</summary>
+    /// <summary>The interval between checks of how much memory was allocated.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     /// <summary>
@@ -18,15 +18,15 @@ internal sealed class IdleGarbageCollector : IDisposable
     /// </summary>
     public const int IdleIntervals = 5;
 
-    /// <summary>The peer counts as idle if it allocates fewer than this many bytes in one interval. About 50 calls allocate this much.</summary>
+    /// <summary>The allocation threshold, in bytes per check interval, below which the peer counts as idle. The value corresponds to about 50 calls.</summary>
     public const long IdleBytes = 4 << 20;
 
     /// <summary>The number of bytes that must be allocated after a garbage collection before another collection is run.</summary>
     public const long WorkBytes = 64 << 20;
 
     /// <summary>
-    /// The maximum heap size for a blocking collection, in bytes. Larger heaps are collected only in the background, because <see cref="Collect"/> blocks
-    /// incoming calls.
+    /// The largest heap, in bytes, for which a blocking garbage collection is run. Larger heaps are collected only in the background, because
+    /// <see cref="Collect"/> blocks incoming calls.
     /// </summary>
     public const long MaxHeapBytes = 128 << 20;
 

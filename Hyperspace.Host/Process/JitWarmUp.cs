@@ -30,8 +30,8 @@ internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cancels the warm-up. Code that is already compiled remains useful. The temporary peers are stopped later, by <see cref="DisposeAsync"/>, because
-    /// stopping them now would take CPU time from the real peer while it starts.
+    /// Cancels the warm-up, which precompiles code by running temporary peers. Code that is already compiled remains useful. The temporary peers are stopped
+    /// later, by <see cref="DisposeAsync"/>, because stopping them now would slow down the real peer's startup.
     /// </summary>
     public Task CancelAsync() => _stop.CancelAsync();
 

@@ -5,8 +5,8 @@ namespace Hyperspace.Host.Process;
 
 /// <summary>
 /// An empty data directory that a backup is being restored into. The directory may be a mounted volume or belong to a system service, so it cannot always be
-/// replaced by a rename. The files are therefore written to a staging folder inside the directory, and moved into place once all are written. Files left in the
-/// staging folder show that a restore was interrupted. In that case, no peer can start in the directory, and the next restore starts over.
+/// replaced by renaming another folder. The files are therefore written to a staging folder inside the directory, and moved into place once all are written. If
+/// files remain in the staging folder, a restore was interrupted. In that case, no peer can start in the directory, and the next restore starts over.
 /// </summary>
 internal sealed class RestoreDirectory : IDisposable
 {

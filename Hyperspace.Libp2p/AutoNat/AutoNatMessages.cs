@@ -79,9 +79,9 @@ internal static class AutoNatMessages
             ];
 
     /// <summary>
-    /// Returns the addresses at which this peer may be reachable, including its listen addresses. Further addresses are formed by combining the listen ports
-    /// with each IP address that other peers have seen this peer connect from. Those addresses often work, because a router that forwards a port usually keeps
-    /// the port number.
+    /// Returns the addresses at which this peer may be reachable, including its listen addresses. Other peers report the IP addresses that they see this peer
+    /// connect from. The result also combines each of those IP addresses with each listen port. Such combinations often work, because a router that forwards a
+    /// port usually keeps the port number.
     /// </summary>
     public static IReadOnlyList<Multiaddr> GetCandidateAddresses(IReadOnlyList<Multiaddr> listening, IEnumerable<IPAddress> observed, bool privateNetwork)
     {

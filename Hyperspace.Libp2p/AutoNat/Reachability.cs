@@ -33,9 +33,9 @@ public enum DialBackStatus
 }
 
 /// <summary>
-/// Tracks whether this peer is publicly reachable, treating each AutoNAT dial-back response as a vote. More than three votes must agree (libp2p/specs autonat).
-/// Only the latest response from each network counts, so one host with many peer ids cannot decide the result. The result changes only when the opposing votes
-/// reach the required count and are in the majority. Old votes expire. This type is immutable.
+/// Tracks whether this peer is publicly reachable, treating each AutoNAT dial-back response as a vote. By default, at least four votes must agree (libp2p/specs
+/// autonat). Only the latest response from each network counts, so one host with many peer ids cannot decide the result. The result changes only when the
+/// opposing votes reach the required count and are in the majority. Old votes expire. This type is immutable.
 /// </summary>
 public sealed record ReachabilityState
 {
@@ -52,7 +52,7 @@ public sealed record ReachabilityState
         MaxAge = maxAge;
     }
 
-    /// <summary>The number of votes that must agree for a verdict.</summary>
+    /// <summary>How many AutoNAT votes must agree to decide reachability.</summary>
     public int RequiredVotes { get; }
 
     /// <summary>The time after which a vote expires.</summary>
@@ -61,12 +61,12 @@ public sealed record ReachabilityState
     /// <summary>The reachability derived from the votes.</summary>
     public Reachability Verdict { get; private init; }
 
-    /// <summary>The number of dial-back responses that agree with the current reachability, minus the number that contradict it.</summary>
+    /// <summary>The number of AutoNAT dial-back responses that support the current verdict on reachability, minus the number that contradict it.</summary>
     public int Confidence { get; private init; }
 
     private IReadOnlyList<(string Voter, bool Reached, DateTimeOffset At)> Votes { get; init; } = [];
 
-    /// <summary>Returns a new state that includes one more vote.</summary>
+    /// <summary>Returns the state with one more dial-back result added.</summary>
     /// <param name="voter">The network of the server that responded.</param>
     /// <param name="reached">True for <see cref="DialBackStatus.Ok"/>, false for <see cref="DialBackStatus.DialError"/>. Other statuses are not votes.</param>
     /// <param name="now">The current time.</param>

@@ -54,7 +54,9 @@ internal sealed class AuthorCache
     }
 }
 
-/// <summary>A bounded table that interns topic names, so that the messages of a stream share one string per topic. Supports a single reader.</summary>
+/// <summary>
+/// A bounded cache of topic names, which lets all messages on a stream share one string instance per topic. Only one reader may use the cache.
+/// </summary>
 internal sealed class TopicTable
 {
     private const int Capacity = 512;

@@ -25,8 +25,7 @@ internal sealed class GossipPromises
     }
 
     /// <summary>
-    /// Stops waiting for a requested message because it has arrived. None of the peers that advertised the message is still expected to deliver it, regardless
-    /// of which peer sent it.
+    /// Stops waiting for a requested message because it has arrived. This releases every peer that advertised the message from its obligation to deliver it.
     /// </summary>
     public void Fulfill(MessageKey key)
     {

@@ -70,7 +70,7 @@ public static class GossipSubLimits
     /// </summary>
     public const int MaxInboundStreams = 4;
 
-    /// <summary>The maximum number of items of each kind read from one RPC.</summary>
+    /// <summary>The maximum number of entries that are read from each list in one RPC.</summary>
     public const int MaxItems = 5000;
 
     /// <summary>The maximum length of a message id, in bytes.</summary>

@@ -86,7 +86,7 @@ public sealed record GossipSubParameters
     /// <inheritdoc cref="GossipSubLimits.MaxBackoff"/>
     public TimeSpan MaxBackoff { get; init; } = GossipSubLimits.MaxBackoff;
 
-    /// <summary>How long after a PRUNE the pruned peer receives a double penalty for sending a GRAFT.</summary>
+    /// <summary>The period after a PRUNE in which the pruned peer is penalized twice if it sends a GRAFT.</summary>
     public TimeSpan GraftFloodThreshold { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The number of heartbeats between opportunistic grafts.</summary>
@@ -117,7 +117,7 @@ public sealed record GossipSubParameters
     public bool DoPx { get; init; }
 
     /// <summary>
-    /// Whether the PRUNE messages that this peer sends when it unsubscribes also suggest other peers (peer exchange). Applies only if <see cref="DoPx"/> is
+    /// Whether this peer suggests other peers (peer exchange) in the PRUNE messages that it sends when unsubscribing. Applies only if <see cref="DoPx"/> is
     /// true.
     /// </summary>
     public bool PxOnUnsubscribe { get; init; } = true;

@@ -68,8 +68,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Connects to a configured direct peer or to a peer suggested in a PRUNE (peer exchange). The addresses in the accompanying peer record are used only if
-    /// the record was signed by the peer that is being dialed.
+    /// Connects to a peer that is either configured as a direct peer or suggested in a PRUNE message (peer exchange). A suggestion can include a peer record.
+    /// Its addresses are used only if the suggested peer signed the record.
     /// </summary>
     private async Task ConnectAsync(PeerId peer, byte[]? signedRecord)
     {

@@ -41,8 +41,8 @@ internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork
     }
 
     /// <summary>
-    /// Returns a peer's IP colocation factor (score component P6), which grows when too many peers share an IP address. Each of the peer's addresses
-    /// contributes the square of its surplus. The surplus is the number of peers at that address above the threshold.
+    /// Returns a peer's IP colocation factor (score component P6), which grows when too many peers share an IP address. For each IP address that the peer uses,
+    /// this method counts how many more peers share that address than the threshold allows. The factor is the sum of the squares of those counts.
     /// </summary>
     public double GetColocationFactor(PeerScoreRecord peer)
     {

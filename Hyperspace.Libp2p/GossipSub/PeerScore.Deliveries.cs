@@ -1,9 +1,9 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Tracks which peers delivered each message. A message is tracked during its validation. An accepted message is tracked a little longer, for as long as
-/// duplicates still count as mesh deliveries (score component P3). The validation result affects the score of every peer that delivered the message, including
-/// peers whose copy arrived during validation.
+/// Tracks which peers delivered each message. Tracking begins when the message's validation starts. If the message is accepted, tracking continues for a short
+/// time, during which peers still earn score for delivering duplicates (score component P3). The validation result affects the score of every peer that
+/// delivered the message, including peers whose copy arrived during validation.
 /// </summary>
 internal sealed partial class PeerScore
 {
@@ -93,7 +93,7 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>Applies the invalid message penalty (P4) for a message that has an invalid signature or was rejected earlier.</summary>
+    /// <summary>Penalizes a peer for sending a message that has an invalid signature or was rejected earlier (score component P4).</summary>
     public void OnInvalidMessage(PeerScoreRecord record, string topic)
     {
         GetOrAddCounters(record, topic).InvalidMessages++;
@@ -109,7 +109,9 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>Stops tracking messages that were accepted so long ago that a duplicate no longer counts as a mesh delivery (score component P3).</summary>
+    /// <summary>
+    /// Stops tracking old messages. A message is old once a peer that sends a duplicate of it no longer earns credit for a mesh delivery (score component P3).
+    /// </summary>
     private void ExpireDeliveries(long now)
     {
         // Window lengths vary by topic. A short window queued behind a longer one is removed when the longer one ends.
@@ -125,7 +127,9 @@ internal sealed partial class PeerScore
         /// <summary>The peers that delivered the message, either during its validation or soon enough afterward to count as a mesh delivery.</summary>
         public HashSet<PeerScoreRecord> Peers { get; } = [first];
 
-        /// <summary>The time until which a duplicate still counts as a mesh delivery (P3), or null if the message has not been accepted yet.</summary>
+        /// <summary>
+        /// The deadline for a duplicate of the message to earn its sender credit for a mesh delivery (P3). Null until the message is accepted.
+        /// </summary>
         public long? Until { get; set; }
     }
 }

@@ -11,13 +11,13 @@ public sealed record PeerScoreParameters
     /// <summary>The score below which a peer receives no gossip and its IHAVE and IWANT are ignored.</summary>
     public double GossipThreshold { get; init; } = -10;
 
-    /// <summary>The minimum score that a peer needs to be sent locally published messages through flood publishing or fanout.</summary>
+    /// <summary>The score below which a peer no longer receives the messages that this node publishes by flood publishing or fanout.</summary>
     public double PublishThreshold { get; init; } = -50;
 
     /// <summary>The score below which all RPCs from a peer are ignored.</summary>
     public double GraylistThreshold { get; init; } = -80;
 
-    /// <summary>The minimum score that the sender of a PRUNE message needs for its peer suggestions (peer exchange) to be used.</summary>
+    /// <summary>The minimum score that a peer needs for the peer suggestions in its PRUNE messages to be used (peer exchange).</summary>
     public double AcceptPxThreshold { get; init; } = 10;
 
     /// <summary>
@@ -78,7 +78,7 @@ public sealed record PeerScoreParameters
     /// <summary>The value below which a decayed counter is reset to zero.</summary>
     public double DecayToZero { get; init; } = 0.1;
 
-    /// <summary>The time for which a peer's penalties are retained after it disconnects.</summary>
+    /// <summary>How long a peer's penalties are remembered after that peer disconnects.</summary>
     public TimeSpan RetainScore { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>The maximum number of disconnected peers whose penalties are retained. The peer that disconnected earliest is evicted first.</summary>
@@ -114,7 +114,7 @@ public sealed record TopicScoreParameters
     /// <summary>P1: the unit in which the time in the mesh is counted.</summary>
     public TimeSpan TimeInMeshQuantum { get; init; } = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>P1: the maximum number of time units that count.</summary>
+    /// <summary>P1: the cap on the scored time in the mesh, in time quanta.</summary>
     public double TimeInMeshCap { get; init; } = 3600;
 
     /// <summary>P2: the weight of the reward for being the first peer to deliver a message. Must not be negative.</summary>

@@ -55,7 +55,7 @@ internal sealed class TopicCounters(TopicScoreParameters parameters)
 
     public long GraftedAt { get; set; }
 
-    /// <summary>P1: the time in the mesh in milliseconds, as of the last decay.</summary>
+    /// <summary>P1: the peer's time in the mesh in milliseconds, updated at each score decay.</summary>
     public long TimeInMesh { get; set; }
 
     /// <summary>Whether the peer has been in the mesh long enough to be penalized for delivering too few messages (P3).</summary>
@@ -68,8 +68,8 @@ internal sealed class TopicCounters(TopicScoreParameters parameters)
     public double MeshDeliveries { get; set; }
 
     /// <summary>
-    /// P3b: the penalty for leaving the mesh after delivering too few messages. Each time this happens, the square of the number of missing deliveries is
-    /// added.
+    /// The penalty that a peer gets for leaving the mesh after delivering too few messages (score component P3b). Each time, the penalty grows by the number of
+    /// missing deliveries, squared.
     /// </summary>
     public double MeshFailure { get; set; }
 

@@ -64,7 +64,9 @@ internal sealed class TopicState(string name)
     /// <summary>The peers that were recently selected to receive IHAVE gossip. The set is cleared once every eligible peer has been selected.</summary>
     public HashSet<PeerState> Gossiped { get; } = [];
 
-    /// <summary>The peers that receive locally published messages while the topic is not subscribed to locally, or null if none have been selected.</summary>
+    /// <summary>
+    /// The peers to which this peer sends the messages that it publishes on the topic without being subscribed. Null if no such peers have been selected.
+    /// </summary>
     public List<PeerState>? Fanout { get; set; }
 
     /// <summary>The time at which a message was last published locally to this topic's fanout peers.</summary>

@@ -22,9 +22,9 @@ internal enum Authenticity : byte
 }
 
 /// <summary>
-/// A signed pubsub message: <c>{from=1, data=2, seqno=3, topic=4, signature=5, key=6}</c>. It is stored in wire format so that it can be verified and forwarded
-/// without re-encoding. The message is immutable, except that it caches its id and its verification result. Every thread computes the same values for both, so
-/// thousands of simulated routers can share one instance.
+/// A signed pubsub message with the protobuf fields <c>{from=1, data=2, seqno=3, topic=4, signature=5, key=6}</c>. It is stored in wire format so that it can
+/// be verified and forwarded without re-encoding. The message is immutable, except that it caches its id and its verification result. These cached values are
+/// the same whichever thread computes them, so thousands of routers in a simulation can share one instance.
 /// </summary>
 internal sealed class SignedMessage
 {

@@ -81,7 +81,7 @@ public static class KademliaLimits
     /// <summary>The maximum number of providers stored per key, so that one key cannot fill the store.</summary>
     public const int MaxProvidersPerKey = 64;
 
-    /// <summary>The maximum number of keys stored per provider. This is one quarter of the limit for all providers together.</summary>
+    /// <summary>The maximum number of keys stored for one provider. The value is one quarter of the total that can be stored for all providers.</summary>
     public const int MaxKeysPerProvider = 1024;
 
     /// <summary>The maximum number of addresses read per peer in a message. Further addresses are ignored.</summary>
@@ -94,8 +94,8 @@ public static class KademliaLimits
     public const int MaxRateLimitedPeers = 16 * 1024;
 
     /// <summary>
-    /// The maximum number of peers for which returned invalid records are counted. At the limit, the peer whose last invalid record is the oldest is no longer
-    /// tracked.
+    /// The maximum number of peers that are tracked for returning invalid records. At the limit, the peer that has gone longest without returning one is no
+    /// longer tracked.
     /// </summary>
     public const int MaxOffenders = 1024;
 }

@@ -45,7 +45,7 @@ internal sealed class KademliaNode : IAsyncDisposable
 
     public bool IsConnected(PeerId peer) => _switch.ConnectedPeers.Contains(peer);
 
-    /// <summary>Returns the known addresses of the given peer. The local peer's own id is also accepted.</summary>
+    /// <summary>Returns the known addresses of the given peer. For the local peer, returns its listen addresses.</summary>
     public IReadOnlyList<Multiaddr> GetAddresses(PeerId peer) => peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [];
 
     /// <summary>

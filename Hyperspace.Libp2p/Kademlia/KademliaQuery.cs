@@ -12,7 +12,7 @@ internal abstract record QueryEvent
     /// <summary>A timer fired.</summary>
     public sealed record Tick : QueryEvent;
 
-    /// <summary>The caller found its result and stops the query.</summary>
+    /// <summary>An event that stops the query because the caller has its result.</summary>
     public sealed record Stop : QueryEvent;
 }
 

@@ -142,7 +142,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         return stored;
     }
 
-    /// <summary>Records that a peer returned an invalid record. A repeat offender is removed from the routing table.</summary>
+    /// <summary>Records that a remote peer returned an invalid DHT record. A repeat offender is removed from the routing table.</summary>
     public void RecordOffense(PeerId peer, DateTimeOffset now)
     {
         if (Offenses.Add(peer, now))

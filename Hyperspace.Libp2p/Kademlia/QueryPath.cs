@@ -10,7 +10,9 @@ internal sealed class QueryCandidate(PeerId peer)
     /// <summary>The search path that sent the request to this candidate peer, or null if no request was sent.</summary>
     public QueryPath? Owner { get; set; }
 
-    /// <summary>The number of hops that the query needed to reach this candidate peer, counted along the search path that sent the request.</summary>
+    /// <summary>
+    /// The number of hops that the query took to reach this peer. If several search paths found the peer, the count comes from the path that contacted it.
+    /// </summary>
     public int Hops { get; set; }
 
     public DateTimeOffset QueriedAt { get; set; }
@@ -34,7 +36,8 @@ internal enum QueryCandidateState
 
 /// <summary>
 /// One of a query's independent search paths. It holds the candidate peers that this path has discovered, closest to the target first. The path is complete
-/// when its k closest candidates have responded. Candidates whose request failed are ignored. A response counts even if another path sent the request.
+/// when its k closest candidates have responded. Candidates whose request failed are ignored. A candidate counts as having responded even if it was queried by
+/// another path.
 /// </summary>
 /// <param name="k">The number of closest candidates that must respond.</param>
 /// <param name="maxPeers">The maximum number of candidates. The farthest unqueried candidate is evicted first.</param>

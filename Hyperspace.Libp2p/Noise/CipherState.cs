@@ -21,8 +21,8 @@ internal sealed class CipherState : IDisposable
     public const int TagLength = 16;
 
     /// <summary>
-    /// The frame length, in bytes, from which the platform's cipher (OpenSSL) is used if it is available. Shorter frames use the NSec library. In measurements,
-    /// the platform's cipher was half as fast as NSec for 32 bytes, and twice as fast for 16 KiB.
+    /// The minimum frame length, in bytes, for which OpenSSL is used if it is available. Shorter frames use the NSec library. In measurements, OpenSSL was half
+    /// as fast as NSec for 32 bytes, and twice as fast for 16 KiB.
     /// </summary>
     private const int PlatformCipherThreshold = 2048;
 

@@ -16,9 +16,9 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
     private static readonly TimeSpan MinRefreshDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Returns how long to wait before refreshing the reservation. The refresh is due five minutes before expiry, but not before three quarters of the
-    /// remaining time have passed. The delay is at most 12 hours. It is at least one second, so that a relay cannot force this peer to send requests in a tight
-    /// loop.
+    /// Returns how long to wait before refreshing the relay reservation. The refresh is normally due five minutes before expiry. If less than 20 minutes
+    /// remain, it is due after three quarters of the remaining time. The delay is at most 12 hours. It is at least one second, so that a relay cannot force
+    /// this peer to send requests in a tight loop.
     /// </summary>
     public static TimeSpan GetRefreshDelay(DateTimeOffset now, DateTimeOffset expires)
     {

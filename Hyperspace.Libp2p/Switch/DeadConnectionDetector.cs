@@ -19,7 +19,7 @@ internal sealed class DeadConnectionDetector<T>
     /// </summary>
     public const int ChecksUntilDead = 10;
 
-    /// <summary>The number of consecutive checks without a response on any connection, after which the peer is dialed again.</summary>
+    /// <summary>A peer is dialed again after this many consecutive checks in which none of its connections responded.</summary>
     public const int ChecksUntilRedial = 4;
 
     /// <summary>The number of checks between redials.</summary>

@@ -77,7 +77,7 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
 
     /// <summary>
     /// Removes the token buckets that are full and have no connection upgrade in progress. There is one bucket per IPv4 address or IPv6 /64. Only the buckets
-    /// of recently active addresses remain, so the total rate limit also bounds the number of buckets.
+    /// of recently active addresses remain. Their number is bounded, because the overall rate of new connections is limited.
     /// </summary>
     private void Sweep()
     {

@@ -20,8 +20,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Returns how far each connected peer's clock is ahead of the local clock. Each Identify message contains a signed peer record, and this program uses the
-    /// current time as that record's sequence number. Other programs may not do so, so peers that run another program are omitted.
+    /// Returns how far each connected peer's clock is ahead of the local clock. The remote time comes from the signed peer record in an Identify message. This
+    /// software uses the current time as that record's sequence number. Other libp2p software may not, so peers that run other software are omitted.
     /// </summary>
     public IReadOnlyDictionary<PeerId, TimeSpan> GetClockSkews()
     {

@@ -228,8 +228,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds a transport with lower priority than the existing transports. The relay transport must be added this way, because it opens its streams through the
-    /// switch and so can be created only after the switch. Call this before listening or dialing with the transport.
+    /// Adds a transport with lower priority than the existing transports. The relay transport must be added with this method, because it depends on the switch
+    /// and cannot be created before the switch exists. Call this before listening or dialing with the transport.
     /// </summary>
     internal void AddTransport(ITransport transport)
     {

@@ -18,7 +18,7 @@ internal sealed partial class PeerConnection
     private const int WritersPerFlush = 4;
 
     /// <summary>
-    /// The threshold for detecting a burst of sends. If the previous flush was less than this long ago, the connection is considered to be in a burst.
+    /// The time window for detecting a burst of sends. A send is part of a burst if the time since the previous flush is shorter than this value.
     /// </summary>
     private static readonly TimeSpan BurstThreshold = TimeSpan.FromMicroseconds(15);
 

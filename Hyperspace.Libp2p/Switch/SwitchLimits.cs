@@ -93,7 +93,7 @@ public static class SwitchLimits
     /// <summary>The maximum number of inbound echo streams per peer. Echo is used to test many concurrent streams.</summary>
     public const int MaxEchoStreams = 32;
 
-    /// <summary>The maximum number of inbound perf streams per peer. Each can saturate the link.</summary>
+    /// <summary>The maximum number of inbound throughput test (perf) streams per peer. Each can saturate the link.</summary>
     public const int MaxPerfStreams = 2;
 
     /// <summary>The maximum size of an Identify message, in bytes. The message is buffered in full.</summary>

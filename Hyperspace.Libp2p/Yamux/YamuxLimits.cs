@@ -25,8 +25,8 @@ public static class YamuxLimits
 
     /// <summary>
     /// The maximum number of received but unread bytes across all streams of a connection. A stream whose data would exceed the limit is reset. An application
-    /// cannot reach the limit as long as it keeps reading, and tells the session each time it has read a quarter of a receive window. This is true even if
-    /// auto-tuning has enlarged the windows by the full <see cref="WindowBudget"/>.
+    /// never reaches the limit if it keeps reading and reports its progress to the session. It must report after every quarter of a receive window. This holds
+    /// even if auto-tuning has enlarged the windows by the maximum amount, <see cref="WindowBudget"/>.
     /// </summary>
     public const long UnreadBudget = 128 * 1024 * 1024;
 

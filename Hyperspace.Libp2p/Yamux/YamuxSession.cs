@@ -133,8 +133,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Reduces the count of unread bytes, for both the stream and the session, when bytes leave the stream's buffer. Merely removing a stream from the session
-    /// does not reduce the counts, because its bytes may still be buffered for the reader.
+    /// Reduces the stream's and the session's counts of unread bytes. Called when bytes leave the stream's buffer. Merely removing a stream from the session
+    /// does not reduce the counts, because the stream may still hold bytes for the reader.
     /// </summary>
     private void ReleaseUnread(YamuxStream stream, uint count)
     {

@@ -15,7 +15,7 @@ internal sealed class YamuxStream(uint id, bool inbound)
     /// <summary>The number of bytes that may be sent before the next window update from the remote peer.</summary>
     public uint SendWindow { get; internal set; } = YamuxOptions.InitialWindow;
 
-    /// <summary>The number of bytes that the remote peer may send.</summary>
+    /// <summary>The number of bytes that the remote peer is still allowed to send.</summary>
     public uint ReceiveWindow { get; internal set; } = YamuxOptions.InitialWindow;
 
     /// <summary>The target size of the receive window, which grows through auto-tuning.</summary>

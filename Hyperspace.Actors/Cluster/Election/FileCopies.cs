@@ -101,8 +101,8 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     /// <summary>
-    /// Restores the files from their copies in the database, and deletes local conversations that have no copy. If this process was also the previous leader,
-    /// the local files are left unchanged. Call this method before the peer starts. Returns the number of restored files.
+    /// Restores files in the data directory from their copies in the database. Local conversation files that have no copy in the database are deleted. If this
+    /// process was also the previous leader, the local files are left unchanged. Call this method before the peer starts. Returns the number of restored files.
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public async Task<int> RestoreAsync(CancellationToken cancellationToken)

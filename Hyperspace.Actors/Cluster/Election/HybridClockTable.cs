@@ -6,8 +6,8 @@ namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
 /// Stores the leader's clock in the database, so that timestamps never go backward after a failover. Other peers keep only the version of a record that has the
-/// latest timestamp. If a new leader's clock were behind, they would ignore its price updates and notes. Clocks are stored as offsets from the database
-/// server's clock, which does not have to be accurate.
+/// latest timestamp. If a new leader's clock were behind, other peers would therefore ignore this peer's price updates and notes. Clocks are stored as offsets
+/// from the database server's clock, which does not have to be accurate.
 /// </summary>
 internal static class HybridClockTable
 {
@@ -20,8 +20,8 @@ internal static class HybridClockTable
     private const long TermMarginMs = 1000;
 
     /// <summary>
-    /// Records this process's clock as the leader's clock. Returns the latest timestamp that a previous leader may have used in a signed record, in Unix
-    /// milliseconds.
+    /// Records in the database that this process's clock is now the leader's clock. Returns the latest timestamp that a previous leader may have used in a
+    /// signed record, in Unix milliseconds.
     /// </summary>
     public static async Task<ulong> BeginTermAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -41,8 +41,8 @@ internal static class HybridClockTable
     }
 
     /// <summary>
-    /// Updates the stored offset between the leader's clock and the database clock, if the leader's clock has drifted or been adjusted. Also saves the time
-    /// that the leader's clock would show without that change. Records may already have been signed with timestamps up to that time.
+    /// Updates the stored offset between the leader's clock and the database clock, if the leader's clock has drifted or been adjusted. Also saves the current
+    /// time according to the old offset. That time is needed because the leader may already have signed records with timestamps up to it.
     /// </summary>
     public static async Task HeartbeatAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -113,7 +113,7 @@ internal static class JournalMigration
     }
 
     /// <summary>
-    /// Returns whether a journal file's events are already in the database. They can be if an earlier startup was interrupted during the migration. Returns
+    /// Returns whether a journal file's events are already in the database. This can happen if an earlier startup was interrupted during the migration. Returns
     /// null if the database contains different events.
     /// </summary>
     private static async Task<bool?> IsMigratedAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)

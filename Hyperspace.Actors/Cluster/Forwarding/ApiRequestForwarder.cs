@@ -42,8 +42,8 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops accepting connections and returns the listening socket, so that the local API server can use it. New connections queue until that server starts
-    /// accepting. Connections that were still waiting for a leader are forwarded to that server.
+    /// Stops accepting connections and returns the listening socket, so that this process's own API server can take it over. New connections queue until that
+    /// server starts accepting. Accepted connections that were waiting to be forwarded to a leader process go to that server instead.
     /// </summary>
     public async Task<Socket> HandOverAsync()
     {
@@ -135,9 +135,9 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Connects to the leader's API, waiting for a leader to be elected if necessary. On success, returns the stream and the leader's address, which is null if
-    /// this process is the leader. On failure, returns a null stream and an error message in place of the address. The message is null if the failure is that
-    /// no leader exists.
+    /// Connects to the leader's API, waiting for a leader to be elected if necessary. On success, returns the stream and the leader's address. The address is
+    /// null if this process is the leader. On failure, the stream is null and the second value is an error message. If the call failed because there is no
+    /// leader, that message is null too.
     /// </summary>
     private async Task<(Stream? Server, string? Place)> ConnectToLeaderAsync(Socket caller)
     {

@@ -13,8 +13,8 @@ public static class ForwardingLimits
     public const int BufferBytes = 16 * 1024;
 
     /// <summary>
-    /// The maximum time that an API client waits for a leader to be elected before the client receives HTTP 503. For comparison, a failover takes at most 15
-    /// seconds after the leader is killed.
+    /// How long an API request waits for a leader to be elected before it fails with HTTP 503. For comparison, a failover takes at most 15 seconds after the
+    /// leader is killed.
     /// </summary>
     public static readonly TimeSpan LeaderWaitTimeout = TimeSpan.FromSeconds(20);
 

@@ -9,7 +9,10 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// </summary>
 internal interface ICallCommand : IInternalMessage
 {
-    /// <summary>The id of the entity whose host process should run the call. An empty string means that the leader process runs the call.</summary>
+    /// <summary>
+    /// The id of the entity that determines where the call runs. The call runs in the process that hosts this entity, or in the leader process if the id is
+    /// empty.
+    /// </summary>
     string EntityId { get; }
 }
 
@@ -39,12 +42,12 @@ internal interface ICallEvent : IInternalMessage
 }
 
 /// <summary>
-/// A part of a response that is sent between processes and may be large. After a large part is sent, the handler that produced it waits until the caller
-/// acknowledges the part. Data in transit therefore still counts toward the handler's limit on response size.
+/// A message that carries part of a response between processes and may be large. After sending a large part, the handler waits until the caller acknowledges
+/// it. Because of this wait, data that is still in transit counts toward the handler's limit on response size.
 /// </summary>
 internal interface ILargePart : IInternalMessage
 {
-    /// <summary>Whether this part is large and must be acknowledged.</summary>
+    /// <summary>Whether this part of a response is large and must be acknowledged.</summary>
     bool IsLarge { get; }
 }
 

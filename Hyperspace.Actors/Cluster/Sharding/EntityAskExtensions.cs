@@ -12,8 +12,8 @@ public static class EntityAskExtensions
 {
     /// <summary>
     /// Sends a command to a local actor or shard region and waits for the reply. In a cluster, the command may be lost when a member is removed. An idempotent
-    /// command is therefore resent after each removal, but other commands are not. While a non-idempotent command to a payer channel awaits its reply, that
-    /// channel cannot move to another process.
+    /// command is therefore resent after each removal, but other commands are not. If a non-idempotent command goes to an outgoing payment channel, that
+    /// channel cannot move to another process until the reply arrives.
     /// </summary>
     /// <typeparam name="T">The type of a successful reply. A reply of another type is returned as an INTERNAL refusal.</typeparam>
     /// <param name="actor">The actor or region.</param>

@@ -35,8 +35,9 @@ internal static class EntityExtensions
         );
 
     /// <summary>
-    /// Registers a region like <see cref="WithEntities"/>, but shards the entities across all processes in a cluster. An entity must depend only on its journal
-    /// and the messages that it receives. All commands and replies must be listed in <see cref="KnownTypes"/>. Each message must belong to at most one region.
+    /// Registers a shard region, as <see cref="WithEntities"/> does, but spreads the entities across all processes in a cluster. An entity must depend only on
+    /// its journal and the messages that it receives. All commands and replies must be listed in <see cref="KnownTypes"/>. Each message must belong to at most
+    /// one region.
     /// </summary>
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,

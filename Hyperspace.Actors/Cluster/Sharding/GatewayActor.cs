@@ -15,7 +15,7 @@ internal static class GatewayCommands
     public sealed record FindActor(string Key) : IInternalMessage;
 
     /// <summary>
-    /// A message that asks which of the given calls are no longer running. Each call is identified by the id of its reservation against the session's budget.
+    /// A message that asks which of the given calls are no longer running. Each call is identified by the id of the budget reservation that was made for it.
     /// The reply is <see cref="CallsEnded"/>.
     /// </summary>
     public sealed record FindEndedCalls(IReadOnlyList<string> ReservationIds) : IInternalMessage;
@@ -25,8 +25,8 @@ internal static class GatewayCommands
 }
 
 /// <summary>
-/// A reply that lists the calls that are no longer running in the leader process. Each call is identified by the id of its reservation against the session's
-/// budget.
+/// A reply that lists the calls that are no longer running in the leader process. Each call is identified by the id under which it reserved part of the
+/// session's budget.
 /// </summary>
 internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInternalMessage, INotInfluenceReceiveTimeout;
 

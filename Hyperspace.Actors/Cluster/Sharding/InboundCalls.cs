@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. Addressing a call to an entity only selects the process that runs
-/// the call. The entity itself just forwards the call to this class. This type is thread-safe.
+/// Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. A call may be addressed to a sharded entity, but only to determine
+/// which process runs it. The entity does nothing except forward the call to this class. This type is thread-safe.
 /// </summary>
 internal sealed class InboundCalls(TimeProvider time)
 {

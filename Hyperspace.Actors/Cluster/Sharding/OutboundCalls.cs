@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Makes calls to another process of this peer. The target is either the leader or the process that hosts a given entity. Calls may be long-running, can be
-/// canceled, and fail if the target process stops. A response consists of at most a few messages, called parts. This type is thread-safe.
+/// Makes calls to another process of this peer. The target is either the leader or the process that hosts a given entity. A call may run for a long time and
+/// can be canceled. It fails if the target process stops. A response consists of at most a few messages, called parts. This type is thread-safe.
 /// </summary>
 internal sealed class OutboundCalls(TimeProvider time)
 {

@@ -18,7 +18,7 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>Whether this process is the gateway.</summary>
     public bool IsGateway => gateway is null;
 
-    /// <summary>The Akka address of the leader process (the gateway), or null if this process is the leader.</summary>
+    /// <summary>The Akka address of the leader process, or null if this process is the leader.</summary>
     public Address? GatewayAddress => gateway;
 
     /// <summary>
@@ -36,8 +36,8 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     public InboundCalls Inbound { get; } = new(time);
 
     /// <summary>
-    /// The calls that are currently running, each identified by the id of its reservation against the session's budget. Only the leader process tracks them. A
-    /// session that has moved to another process checks this set to find out which of its calls have ended.
+    /// The calls that are currently running. Each is identified by the id under which it reserved part of the session's budget. Only the leader process tracks
+    /// these calls. A session that has moved to another process checks this set to find out which of its calls have ended.
     /// </summary>
     public ConcurrentDictionary<string, bool> RunningCalls { get; } = new(StringComparer.Ordinal);
 
@@ -48,7 +48,7 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
 
     /// <summary>
     /// A task that completes the next time a member leaves or is removed from the cluster. The task completes only after that member's shards have become
-    /// available in other processes. Messages sent to that member may have been lost.
+    /// available in other processes. Any messages that were sent to the removed member may have been lost.
     /// </summary>
     public Task NextRemoval => Volatile.Read(ref _removal).Task;
 
@@ -58,6 +58,6 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>Returns the object that counts the in-flight calls in each shard of a region. Used only in the leader process.</summary>
     public ShardUsageTracker GetShardUsage<TKey>() => _regions.GetOrAdd(typeof(TKey).Name, _ => new ShardUsageTracker(time));
 
-    /// <summary>Completes <see cref="NextRemoval"/> and replaces it with a new task.</summary>
+    /// <summary>Completes the <see cref="NextRemoval"/> task and creates a new one for the next removal.</summary>
     public void NotifyMemberRemoved() => Interlocked.Exchange(ref _removal, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 }

@@ -18,8 +18,8 @@ internal static class ClusterLimits
     public const int MaxMessageBytes = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum time that a process may be unresponsive before its shards move to other processes. A process whose connection is lost is removed
-    /// immediately.
+    /// How long a process may be unresponsive before its shards move to other processes. If its connection is lost, the process is removed from the cluster
+    /// without this wait.
     /// </summary>
     public static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(5);
 

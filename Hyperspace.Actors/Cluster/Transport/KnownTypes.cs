@@ -101,7 +101,9 @@ internal static partial class KnownTypes
     }
 }
 
-/// <summary>The form in which Hyperion serializes a protobuf message that is nested in a record. It consists of the message's type name and bytes.</summary>
+/// <summary>
+/// A wrapper that lets Hyperion serialize a protobuf message that is nested in a record. The wrapper holds the message's type name and bytes.
+/// </summary>
 internal sealed record WireMessage(string Name, byte[] Bytes)
 {
     public static WireMessage From(IMessage message) => new(Resolve(message.Descriptor.FullName).Name, message.ToByteArray());

@@ -164,7 +164,7 @@ internal sealed class RefusingSerializer : AkkaSerializer
 /// <summary>Extension methods that restrict serialization to the known types.</summary>
 internal static class KnownTypesExtensions
 {
-    /// <summary>Binds the messages of Hyperspace.Contracts to Hyperion and disables the Newtonsoft.Json serializer.</summary>
+    /// <summary>Makes Hyperion the serializer for the messages of Hyperspace.Contracts, and disables the Newtonsoft.Json serializer.</summary>
     public static AkkaConfigurationBuilder WithKnownTypesOnly(this AkkaConfigurationBuilder builder) =>
         builder
             .WithCustomSerializer("hyperspace-known-types", [.. KnownTypes.Records, typeof(IInternalMessage)], system => new KnownTypesHyperionSerializer(

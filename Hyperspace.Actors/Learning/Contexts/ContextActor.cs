@@ -163,8 +163,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         "ctx_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{_self}\n{_state.TaskType}\n{_state.IssuedCount}\n{now}")), 0, 8);
 
     /// <summary>
-    /// Forwards a run to the actor that records runs. The run's context id identifies the lessons and examples that the agent was given. The run is rejected if
-    /// that id is unknown or was already used by another run.
+    /// Forwards a run to the actor that records runs, after checking the run's context id. That id identifies the lessons and examples that the agent was
+    /// given. The run is rejected if the id is unknown or was already used by another run.
     /// </summary>
     private void OnRecord(TrajectoryCommands.Record command)
     {
@@ -208,8 +208,9 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Increments the number of local example runs, if the given run qualifies as an example. When this number reaches a threshold, it is persisted immediately
-    /// and a new version of the set of examples is saved. Other increments are persisted in batches. Losing them in a crash only delays the next version.
+    /// Increments the count of local example runs, if the given run qualifies as an example. When the count reaches a threshold, it is persisted immediately
+    /// and a new version of the set of examples is saved. Other increments are persisted in batches. If a crash loses them, the next version is merely saved
+    /// later.
     /// </summary>
     private void CountExemplar(StoredTrajectory run)
     {
@@ -241,8 +242,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Returns the ids of all runs that currently serve as examples. The best example for each distinct task comes first. The result includes
-    /// <paramref name="newest"/> even if that run has not yet been added to the runs in memory.
+    /// Returns the ids of all runs that currently serve as examples. The list begins with the best example of each distinct task. It includes the run
+    /// <paramref name="newest"/> even if that run is not yet among the runs held in memory.
     /// </summary>
     private IEnumerable<string> GetGrowingSet(StoredTrajectory? newest)
     {

@@ -18,8 +18,8 @@ internal sealed record ContextState
 {
     /// <summary>
     /// The maximum number of contexts that can be waiting for a run's outcome. A context is the set of lessons and examples given to an agent for one run. The
-    /// oldest contexts are dropped first. The same limit applies to the ids of finished contexts, which are remembered so that a reused id can be distinguished
-    /// from an unknown one.
+    /// oldest contexts are dropped first. The same limit applies to the remembered ids of finished contexts. Those ids are kept to distinguish a reused id from
+    /// an unknown one.
     /// </summary>
     public const int MaxContexts = 1_024;
 
@@ -46,12 +46,12 @@ internal sealed record ContextState
 
     private ImmutableList<UnreflectedRun> UnreflectedRuns { get; init; } = [];
 
-    /// <summary>Creates a state in which no context has been issued.</summary>
+    /// <summary>Creates the initial state, before any agent has received lessons.</summary>
     public static ContextState Empty(string taskType, string self) => new() { TaskType = taskType, Credits = CreditState.Empty(self, CreditLimits.Default) };
 
     /// <summary>
-    /// Checks that an id refers to lessons and examples that were given to an agent and still await the outcome of its run. Returns null if so, and a refusal
-    /// otherwise.
+    /// Checks a context id, which identifies the lessons and examples that an agent was given. Returns a refusal if the id is unknown or a run has already used
+    /// it, and null otherwise.
     /// </summary>
     public Refusal? ValidateContextId(string contextId) =>
         OpenContexts.Exists(context => context.ContextId == contextId) ? null
@@ -69,8 +69,8 @@ internal sealed record ContextState
 
     /// <summary>
     /// Returns the contexts that a finished run used, oldest first. A context is a set of lessons and examples that was given to an agent. If the run has a
-    /// context id, only that context is returned. Otherwise, the result contains the contexts that the run's session received before the run was recorded. The
-    /// time limit matters when a run is delivered twice, because the session may by then have contexts for its next run.
+    /// context id, only that context is returned. Otherwise, the result contains the contexts that the run's session received before the run was recorded.
+    /// Later contexts are excluded because a run can be delivered twice. By the second delivery, the session may have received contexts for its next run.
     /// </summary>
     private ImmutableList<ContextHanded> FindContextsEndedBy(string? contextId, SessionId session, ulong recordedMs) =>
         contextId is not null ? OpenContexts.FindAll(context => context.ContextId == contextId)
@@ -107,14 +107,12 @@ internal sealed record ContextState
             };
     }
 
-    /// <summary>
-    /// Returns true if adding the given number of local example runs would reach the threshold at which a new version of the set of examples is saved.
-    /// </summary>
+    /// <summary>Returns true if a new version of the set of example runs is due to be saved once the given number of local examples has been added.</summary>
     public bool ReachesCheckpoint(long added) => Versions.LocalExemplarCount + added >= Versions.NextCheckpoint;
 
     /// <summary>
-    /// Creates the event that adds <paramref name="added"/> to the number of local example runs. If the total reaches the threshold for saving a new version of
-    /// the set of examples, the event also lists the current examples, best first. <paramref name="growing"/> supplies that list.
+    /// Creates the event that increases the number of local example runs by <paramref name="added"/>. At certain totals, a new version of the example set is
+    /// saved. In that case, the event also lists the current examples, best first, as returned by <paramref name="growing"/>.
     /// </summary>
     public ExemplarsCounted CreateCountEvent(long added, Func<IEnumerable<string>> growing)
     {
@@ -174,8 +172,8 @@ internal sealed record ContextState
     }
 
     /// <summary>
-    /// Returns the state after the number of local example runs has increased. If the event lists examples, they are saved as a new version of the set of
-    /// examples. A version that would be empty is postponed until the next increase.
+    /// Applies an event that reports an increase in the number of local example runs. If the event also lists examples, they are saved as a new version of the
+    /// set of examples. If the list is empty, saving is postponed until the next increase.
     /// </summary>
     public ContextState Apply(ExemplarsCounted e)
     {
@@ -203,8 +201,8 @@ internal sealed record ContextState
     }
 
     /// <summary>
-    /// Returns this peer's success counts for example runs that have changed since they were last signed. The counts are split into chunks that each fit into
-    /// one signed message.
+    /// Returns this peer's counts of how often each example run led to success. Only counts that changed since they were last signed are included. They are
+    /// split into chunks that each fit into one signed message.
     /// </summary>
     public IEnumerable<ExemplarCredits> GetUnsignedCredits() =>
         Counters

@@ -16,7 +16,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="Envelope">The envelope that the author signed.</param>
 internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Retrieved, ulong Succeeded, SignedEnvelope Envelope)
 {
-    /// <summary>The maximum number of example runs whose counts fit in one signed envelope.</summary>
+    /// <summary>The maximum number of example runs whose success counts fit in one signed message.</summary>
     public const int MaxPerEnvelope = 32;
 
     /// <summary>The maximum envelope size in bytes.</summary>
@@ -28,8 +28,8 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
     private const int IdBytes = 32;
 
     /// <summary>
-    /// A total order that puts records with higher counts first. Counts only grow, so an author's newer record for an example run sorts before its older
-    /// record, regardless of timestamps.
+    /// A total order that puts records with higher usage counts first. Counts never decrease. Of two records by the same author about the same example run, the
+    /// newer one therefore comes first, regardless of timestamps.
     /// </summary>
     public static IComparer<CreditRecord> MostEvidenceFirst { get; } =
         Comparer<CreditRecord>.Create(
@@ -44,7 +44,8 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         );
 
     /// <summary>
-    /// Reads a peer's success counts for example runs from a verified envelope. Returns null and sets a refusal if the payload is not valid for the task type.
+    /// Reads from a verified message how often each example run led to success for the sender. Returns null and sets a refusal if the payload is not valid for
+    /// the task type.
     /// </summary>
     public static IReadOnlyList<CreditRecord>? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
@@ -98,7 +99,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
             : null;
     }
 
-    /// <summary>Creates the envelope payload for the given counters.</summary>
+    /// <summary>Creates the message payload for example runs' success counts.</summary>
     public static ExemplarCredits ToWire(string taskType, IEnumerable<KeyValuePair<string, ExemplarTally>> counters)
     {
         var credits = new ExemplarCredits { TaskType = taskType };

@@ -11,14 +11,16 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="MaxRemote">The maximum number of counters of all other authors combined.</param>
 internal sealed record CreditLimits(int MaxLocal, int MaxPerAuthor, int MaxRemote)
 {
-    /// <summary>The default limits: 2,048 counters for this peer, 256 for each other peer, and 4,096 for all other peers combined.</summary>
+    /// <summary>
+    /// The default limits on success counters for example runs: 2,048 from this peer, 256 from each other peer, and 4,096 from all other peers combined.
+    /// </summary>
     public static CreditLimits Default { get; } = new(2_048, 256, 4_096);
 }
 
 /// <summary>
 /// Tracks how often each example run led to success. Each reporting peer has one grow-only counter per example. A merge keeps the higher count, so reordering,
-/// duplicates and network partitions do not affect the result. When the size limit is reached, the smallest counter of the peer that has the most counters is
-/// evicted. Local counters have a separate limit.
+/// duplicates and network partitions do not affect the result. When the size limit is reached, the remote peer with the most counters loses its smallest one.
+/// Local counters have a separate limit.
 /// </summary>
 internal sealed class CreditState
 {
@@ -53,7 +55,9 @@ internal sealed class CreditState
     /// <summary>All records, sorted by author in ordinal order. Each author's records are sorted by count, highest first.</summary>
     public IEnumerable<CreditRecord> Records => _byAuthor.Values.SelectMany(records => records);
 
-    /// <summary>The signed envelopes of the records. This peer's envelopes come first, followed by the envelopes with the highest counts.</summary>
+    /// <summary>
+    /// The signed envelopes that hold the success counts of example runs. This peer's envelopes come first, followed by those with the highest counts.
+    /// </summary>
     public IEnumerable<Identity.SignedEnvelope> Envelopes =>
         Records
             .OrderByDescending(record => record.Author == _self)
@@ -97,8 +101,8 @@ internal sealed class CreditState
     }
 
     /// <summary>
-    /// Returns the record to evict, or null if no limit is exceeded. The method finds the author that has the most records and picks that author's
-    /// lowest-ranked record (see <see cref="FairShare"/>).
+    /// Returns the record to evict, or null if no limit is exceeded. The result is the lowest-ranked record of one author. That is the given author if it
+    /// exceeds its own limit, and otherwise the remote author with the most records (see <see cref="FairShare"/>).
     /// </summary>
     private CreditRecord? FindRecordToEvict(string author)
     {

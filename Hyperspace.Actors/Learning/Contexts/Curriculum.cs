@@ -5,29 +5,29 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Selects the goals that an agent should practice next, where a goal is a distinct task input. Only goals at which agents sometimes succeed and sometimes fail
-/// are selected, because constant success or failure teaches nothing. The Agent0 paper (arXiv:2511.16043) calls this the frontier filter. The result differs
-/// between peers, because each peer gives more weight to runs by authors that it trusts.
+/// Selects the goals that an agent should practice next, where a goal is a distinct task input. A goal is selected only if agents sometimes succeed and
+/// sometimes fail at it. Constant success or constant failure teaches nothing. The Agent0 paper (arXiv:2511.16043) calls this the frontier filter. The result
+/// differs between peers, because each peer gives more weight to runs by authors that it trusts.
 /// </summary>
 internal static class Curriculum
 {
-    /// <summary>The minimum success rate of a selected goal, inclusive.</summary>
+    /// <summary>The lowest success rate (inclusive) of a task suggested for practice.</summary>
     public const double MinSuccessRate = 0.3;
 
-    /// <summary>The maximum success rate of a selected goal, inclusive.</summary>
+    /// <summary>The highest success rate (inclusive) of a task suggested for practice.</summary>
     public const double MaxSuccessRate = 0.8;
 
     /// <summary>
-    /// The maximum number of one author's attempts that count toward a goal's success rate. Larger counts are scaled down, so that no author can dominate the
-    /// rate by reporting many attempts.
+    /// The maximum number of one author's attempts that count toward the success rate for a task input. Larger counts are scaled down, so that no author can
+    /// dominate the rate by reporting many attempts.
     /// </summary>
     public const int MaxAttemptsPerAuthor = 64;
 
     private const double Epsilon = 1e-9;
 
     /// <summary>
-    /// Returns the goals (distinct task inputs) that have both successes and failures. Goals with a success rate closest to 50% come first. On a tie, the goal
-    /// with more attempts comes first, and remaining ties are sorted by the goal's key.
+    /// Returns the distinct task inputs (goals) that have both successful and failed runs. Goals with a success rate closest to 50% come first. Ties are broken
+    /// by the number of attempts, highest first, and then by the goal's key.
     /// </summary>
     /// <param name="runs">The stored runs, best first.</param>
     /// <param name="getWeight">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
@@ -80,8 +80,8 @@ internal static class Curriculum
     }
 
     /// <summary>
-    /// Counts one author's attempts at the same task. This peer may not store all of the author's runs, so the method uses the running totals that the author
-    /// includes in each run. If those totals do not exceed the number of stored runs, it counts the stored runs instead.
+    /// Counts one author's attempts at the same task. This peer may not store all of the author's runs, so the method uses the cumulative counts that the
+    /// author includes in each run. If the reported number of attempts does not exceed the number of stored runs, the stored runs are counted instead.
     /// </summary>
     private static (long Tries, long Successes) CountAttempts(IReadOnlyList<StoredTrajectory> runs)
     {

@@ -20,9 +20,9 @@ internal static class ExemplarRanker
     private const int RoundingDigits = 6;
 
     /// <summary>
-    /// Ranks candidate runs by their quality, their similarity to the input, and the trust in their authors. For variety, the best run for each distinct task
-    /// comes before the second-best run for any task. Retries of failed runs come after other successful runs. Runs by untrusted authors are used only if no
-    /// trusted author has a candidate.
+    /// Ranks runs for use as examples. The rank depends on a run's quality, its similarity to the input, and the trust in its author. For variety, every task
+    /// contributes its best run before any task contributes a second one. Retries of failed runs come after other successful runs. Runs by untrusted authors
+    /// are used only if there are none by trusted authors.
     /// </summary>
     /// <param name="bestFirst">The stored runs, best first.</param>
     /// <param name="input">The input of the new task, or null to match any input.</param>

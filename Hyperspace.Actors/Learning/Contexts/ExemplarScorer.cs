@@ -3,9 +3,9 @@ using Hyperspace.Actors.Learning.Trajectories;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Scores a run's quality as an example (arXiv:2505.00234). The score is the success rate of the attempts in which an agent was shown this example. Failed
-/// attempts therefore lower the score, although they are never used as examples themselves. The score differs between peers, because each peer gives more
-/// weight to counts from authors that it trusts.
+/// Scores how useful a run is as an example (arXiv:2505.00234). The score is how often agents succeeded after being shown this example. If an agent fails after
+/// seeing the example, the score drops, although the failed run never becomes an example itself. The score differs between peers, because each peer gives more
+/// weight to reports from authors that it trusts.
 /// </summary>
 /// <param name="Self">This peer's id.</param>
 /// <param name="Credits">The signed exemplar counters of all peers.</param>
@@ -18,7 +18,7 @@ internal sealed record ExemplarScorer(
     IReadOnlyDictionary<string, ExemplarTally>? LocalCounters = null
 )
 {
-    /// <summary>The score of a run that has not been shown yet.</summary>
+    /// <summary>The score of an example run not yet shown to an agent.</summary>
     public const double Prior = 0.5;
 
     /// <summary>
@@ -28,13 +28,14 @@ internal sealed record ExemplarScorer(
     public const double PriorRetrievals = 4;
 
     /// <summary>
-    /// The maximum number of one peer's reported uses that count toward an example run's score. This keeps a peer from dominating the score by reporting many
-    /// uses.
+    /// The maximum number of times that one peer's reported uses of an example run are counted in that run's score. This keeps a peer from dominating the score
+    /// by reporting many uses.
     /// </summary>
     public const ulong MaxRetrievalsPerAuthor = 32;
 
     /// <summary>
-    /// Returns the run's quality as an example, from 0 to 1. If another peer authored the run, that peer's own success counts for the run are ignored.
+    /// Returns the run's quality as an example, from 0 to 1, based on how often it helped agents succeed. A remote peer's reports about its own run are
+    /// ignored.
     /// </summary>
     public double Score(StoredTrajectory run)
     {

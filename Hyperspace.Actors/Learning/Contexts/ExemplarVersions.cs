@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>Counts how often agents succeeded when they were given examples from one particular version of the set of example runs.</summary>
+/// <summary>Counts how often agents succeeded after being shown one particular version of the set of example runs.</summary>
 /// <param name="Runs">The number of finished runs.</param>
 /// <param name="Successes">The number of those runs that succeeded.</param>
 internal readonly record struct SegmentTally(long Runs, long Successes)
@@ -10,7 +10,7 @@ internal readonly record struct SegmentTally(long Runs, long Successes)
     /// <summary>Returns the tally with one more run.</summary>
     public SegmentTally Add(bool success) => new(Runs + 1, Successes + (success ? 1 : 0));
 
-    /// <summary>Returns true if this tally has a lower success rate than the other. Uses integer arithmetic.</summary>
+    /// <summary>Returns true if the success rate of these runs is lower than in the other tally. Uses integer arithmetic.</summary>
     public bool IsWorseThan(SegmentTally other) => Successes * other.Runs < other.Successes * Runs;
 }
 
@@ -27,8 +27,8 @@ internal sealed record ExemplarVersions
     public const int FirstCheckpoint = 10;
 
     /// <summary>
-    /// How often an agent is given the last saved version of the example runs instead of the current ones, so that the two can be compared. A value of 4 means
-    /// every fourth run.
+    /// How often an agent is shown the last saved set of example runs instead of the current set. This allows the results of the two sets to be compared. A
+    /// value of 4 means once in every four runs.
     /// </summary>
     public const int StableSetPeriod = 4;
 
@@ -47,8 +47,8 @@ internal sealed record ExemplarVersions
 
     /// <summary>
     /// The number of this peer's own runs that have qualified as examples. The paper arXiv:2505.00234 calls this the "database size". A run counts whether or
-    /// not its agent was given any examples. Runs from other peers are not counted, so other peers cannot cause a new version of the set of examples to be
-    /// saved.
+    /// not its agent was given any examples. Only local runs count, because this number determines when a new version of the example set is saved. Other peers
+    /// therefore cannot trigger a save.
     /// </summary>
     public long LocalExemplarCount { get; init; }
 
@@ -72,18 +72,18 @@ internal sealed record ExemplarVersions
     } = [];
 
     /// <summary>
-    /// The outcomes of the runs that were given the last saved version of the examples (<see cref="Stable"/>). Only runs since that version was saved are
+    /// The outcomes of the runs in which the agent was shown the last saved set of examples (<see cref="Stable"/>). Only runs since that set was saved are
     /// counted.
     /// </summary>
     public SegmentTally StableTally { get; init; }
 
     /// <summary>
-    /// The outcomes of the runs that were given the current set of examples, including newly added ones. Only runs since the last version was saved are
-    /// counted.
+    /// The outcomes of the runs whose agents were shown the current set of examples, including newly added examples. The count restarts whenever a version of
+    /// the set is saved.
     /// </summary>
     public SegmentTally GrowingTally { get; init; }
 
-    /// <summary>The value that <see cref="LocalExemplarCount"/> must reach before the next version of the set of examples is saved.</summary>
+    /// <summary>The number of local example runs (<see cref="LocalExemplarCount"/>) at which the set of examples is next saved.</summary>
     public long NextCheckpoint => (long)FirstCheckpoint << Math.Min(Version, 40);
 
     /// <summary>
@@ -92,12 +92,12 @@ internal sealed record ExemplarVersions
     /// </summary>
     public bool UsesStable(long contextNumber) => !Stable.IsEmpty && contextNumber % StableSetPeriod == StableSetPeriod - 1;
 
-    /// <summary>Returns true if an example run belongs to the specified set: either the last saved version or the current set.</summary>
+    /// <summary>Returns true if an example run belongs to the selected set of examples. That set is either the last saved one or the current one.</summary>
     public bool Allows(string trajectoryId, bool stable) => stable ? Stable.Contains(trajectoryId) : !_excludedIds.Contains(trajectoryId);
 
     /// <summary>
-    /// Records the outcome of a run that was given examples. The outcome is ignored if a new version of the set of examples has been saved since those examples
-    /// were selected.
+    /// Records whether a run succeeded after the agent was shown example runs. The result is ignored if those examples came from an outdated version of the
+    /// example set.
     /// </summary>
     public ExemplarVersions WithOutcome(int version, bool stable, bool success) =>
         version != Version ? this
@@ -109,8 +109,8 @@ internal sealed record ExemplarVersions
         localExemplarCount > LocalExemplarCount ? this with { LocalExemplarCount = localExemplarCount } : this;
 
     /// <summary>
-    /// Saves a new version of the set of example runs. Examples added since the previous version are kept unless they made results worse.
-    /// <paramref name="growing"/> lists the current examples, best first.
+    /// Saves a new version of the set of example runs. Examples added since the previous version are kept unless agents succeeded less often with them. Pass
+    /// the current examples in <paramref name="growing"/>, best first.
     /// </summary>
     public ExemplarVersions Checkpoint(IEnumerable<string> growing)
     {

@@ -15,9 +15,9 @@ internal interface IBulletRecord
 
 /// <summary>
 /// A bounded set that holds at most one record for each combination of author and playbook lesson. If two records have the same author and lesson, the
-/// higher-ranked one is kept. For records of grow-only counters, the newer record always ranks higher. Each author also has an individual limit. When the set
-/// is full, every author's best record takes priority over any author's second-best. The result is the same regardless of arrival order or duplicates, because
-/// adding a record never improves the rank of another.
+/// higher-ranked one is kept. If the records hold counters that only grow, the newer record always ranks higher. The number of records per author is also
+/// limited. When the set is full, every author's best record takes priority over any author's second-best. The result is the same regardless of arrival order
+/// or duplicates, because adding a record never improves the rank of another.
 /// </summary>
 internal sealed class AuthorPool<T>
     where T : class, IBulletRecord

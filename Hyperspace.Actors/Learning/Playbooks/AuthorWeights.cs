@@ -14,8 +14,8 @@ internal sealed class AuthorWeights(string self, Func<string, double> getWeight,
     public string Self => self;
 
     /// <summary>
-    /// The weights based only on trust that authors have earned. The initial trust that is granted to unknown authors is left out. Use these weights for
-    /// irreversible decisions.
+    /// The authors' weights, computed only from the trust that each author has earned. These weights exclude the initial trust that unknown authors get. Use
+    /// them for irreversible decisions.
     /// </summary>
     public AuthorWeights Earned => field ??= getEarnedWeight is null ? this : new AuthorWeights(self, getEarnedWeight);
 

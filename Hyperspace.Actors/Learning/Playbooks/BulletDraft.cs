@@ -34,7 +34,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// </summary>
     public bool IsDerived { get; private set; }
 
-    /// <summary>The runs and reflections that the bullet came from.</summary>
+    /// <summary>The runs and run analyses that the playbook lesson was drawn from.</summary>
     public IReadOnlyCollection<BulletSource> Sources => _sources;
 
     /// <summary>
@@ -61,7 +61,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
         IsDerived = true;
     }
 
-    /// <summary>Adds an author's version of the lesson's text as a candidate for display.</summary>
+    /// <summary>Adds one author's wording of the lesson as a candidate for the displayed text.</summary>
     public void AddSpelling(string spelling, string author)
     {
         var weight = weights.GetWeight(author);
@@ -71,7 +71,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
         }
     }
 
-    /// <summary>Adds runs or reflections that the bullet came from.</summary>
+    /// <summary>Records which runs or run analyses the lesson came from.</summary>
     public void AddSources(IEnumerable<BulletSource> sources) => _sources.UnionWith(sources);
 
     /// <summary>Adds to an author's counts of helpful, harmful and neutral outcomes.</summary>

@@ -11,7 +11,7 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
     /// <summary>Reads the counters from a bullet record.</summary>
     public static BulletEvidence From(BulletCount count) => new(count.Helpful, count.Harmful, count.Neutral);
 
-    /// <summary>Reads the counts that were recorded when a lesson was pruned.</summary>
+    /// <summary>Reads the rating counts that a playbook lesson had when it was pruned.</summary>
     public static BulletEvidence From(EvidenceSeen seen) => new(seen.Helpful, seen.Harmful, seen.Neutral);
 
     /// <summary>Converts the counts to the form that is recorded when a lesson is pruned.</summary>
@@ -35,7 +35,7 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
     public BulletEvidence Max(BulletEvidence other) =>
         new(Math.Max(Helpful, other.Helpful), Math.Max(Harmful, other.Harmful), Math.Max(Neutral, other.Neutral));
 
-    /// <summary>Limits each counter to <paramref name="cap"/>.</summary>
+    /// <summary>Caps each count at <paramref name="cap"/>.</summary>
     public BulletEvidence CappedAt(ulong cap) => new(Math.Min(Helpful, cap), Math.Min(Harmful, cap), Math.Min(Neutral, cap));
 
     private static ulong Subtract(ulong count, ulong seen) => count > seen ? count - seen : 0;
@@ -54,12 +54,12 @@ internal readonly record struct WeightedEvidence(ulong Helpful, ulong Harmful, u
     public bool IsProven => Helpful + Harmful > 0;
 
     /// <summary>
-    /// The fraction of the lesson's helpful and harmful ratings that are helpful, from 0 to 1. One rating of each kind is added as a prior, so an unrated
-    /// lesson scores 0.5.
+    /// The lesson's score from 0 to 1: the share of helpful ratings among those that are either helpful or harmful. One helpful and one harmful rating are
+    /// added as a prior, so an unrated lesson scores 0.5.
     /// </summary>
     public double Score => (double)(Helpful + Unit) / (Helpful + Harmful + (2 * Unit));
 
-    /// <summary>Adds one author's evidence with the given weight.</summary>
+    /// <summary>Adds one author's ratings of a lesson, scaled by a weight.</summary>
     public WeightedEvidence Plus(BulletEvidence evidence, ulong weight) =>
         new(Helpful + (evidence.Helpful * weight), Harmful + (evidence.Harmful * weight), Neutral + (evidence.Neutral * weight));
 }

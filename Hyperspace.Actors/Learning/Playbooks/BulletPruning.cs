@@ -33,8 +33,8 @@ internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Me
 
 /// <summary>
 /// Decides which playbook lessons (bullets) are shown (ADR-0021). A lesson is hidden once enough ratings show that it is ineffective. A peer can also prune the
-/// lesson by signing a removal record, called a tombstone. The tombstone lists the ratings so far, and those ratings are ignored from then on. A pruned lesson
-/// is shown again only if it gets enough new helpful ratings from more than one author.
+/// lesson by signing a removal record, called a tombstone. The tombstone lists the lesson's existing ratings, which then no longer count. A pruned lesson is
+/// shown again only if it gets enough new helpful ratings from more than one author.
 /// </summary>
 internal static class BulletPruning
 {
@@ -45,8 +45,8 @@ internal static class BulletPruning
     public const ulong MinEvidence = 3;
 
     /// <summary>
-    /// The minimum number of authors that must rate a pruned playbook lesson as helpful before it is shown again. This minimum does not apply if this peer's
-    /// own runs provide enough helpful ratings.
+    /// The minimum number of authors that must rate a pruned playbook lesson as helpful for the lesson to be shown again. This minimum does not apply if this
+    /// peer's own runs provide enough helpful ratings.
     /// </summary>
     public const int MinAuthorsToRevive = 2;
 
@@ -57,7 +57,7 @@ internal static class BulletPruning
     public const ulong MinTombstoneWeight = WeightedEvidence.Unit / 2;
 
     /// <summary>
-    /// The maximum number of other peers' pruning decisions (tombstones) that are evaluated for one lesson. The most trusted peers take precedence.
+    /// The maximum number of other peers whose decisions to remove a playbook lesson (tombstones) are considered. The most trusted peers take precedence.
     /// </summary>
     public const int MaxTombstones = 16;
 
@@ -100,8 +100,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Sums each author's ratings for a group of nearly identical playbook lessons. Returns the totals, the totals without the ratings made before pruning, and
-    /// whether any lesson in the group is pruned.
+    /// Sums each author's ratings for a group of nearly identical playbook lessons. Returns two sets of totals: one of all ratings, and one that omits the
+    /// ratings made before a lesson was pruned. Also returns whether any lesson in the group is pruned.
     /// </summary>
     private static (Dictionary<string, BulletEvidence> All, Dictionary<string, BulletEvidence> Beyond, bool IsPruned) CollectEvidence(
         IReadOnlyList<BulletDraft> group,
@@ -137,7 +137,8 @@ internal static class BulletPruning
 
     /// <summary>
     /// Returns the decisions to prune a playbook lesson (tombstones) that this peer accepts, or null if there are none. A local decision is always accepted.
-    /// Decisions by other peers are accepted if the combined trust in those peers is high enough and the lesson has not been helpful in local runs.
+    /// Without one, decisions by other peers are accepted only if the combined trust in those peers is high enough. In addition, local runs must not have rated
+    /// the lesson helpful more often than harmful.
     /// </summary>
     private static List<TombstoneRecord>? GetEffectiveTombstones(BulletDraft draft, AuthorWeights weights)
     {
@@ -156,8 +157,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Returns the counts of an author's ratings that were made before the lesson was pruned, and are therefore ignored. The counts come only from this peer's
-    /// pruning record, or from the records of peers with enough combined trust.
+    /// Returns how many of an author's ratings of a lesson are ignored because they predate the lesson's removal (pruning). The counts are taken from the
+    /// records of that removal. Such a record must come from this peer, or from peers whose combined trust is high enough.
     /// </summary>
     private static BulletEvidence GetCoveredEvidence(string author, List<TombstoneRecord> tombstones, AuthorWeights weights)
     {
@@ -203,8 +204,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Selects the runs and run analyses to list as the sources of a playbook lesson. Sources are picked round-robin from the authors, starting with the most
-    /// trusted author. Untrusted authors are used only if there are no trusted authors.
+    /// Selects the runs and run analyses to list as the sources of a playbook lesson. The method takes one source from each author in turn, starting with the
+    /// most trusted author. Untrusted authors are used only if there are no trusted authors.
     /// </summary>
     private static IReadOnlyList<string> SelectSources(IReadOnlyList<BulletDraft> group, AuthorWeights weights)
     {

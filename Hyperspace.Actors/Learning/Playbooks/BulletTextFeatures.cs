@@ -5,9 +5,9 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
 /// The feature vector used to detect playbook lessons with nearly identical text. It counts words, word pairs and character trigrams. The vector is identical
-/// on every peer, because it uses only integers and FNV-1a hashes. Two lessons match only if they have the same keywords in the same order. For example, "with
-/// mode=any" does not match "with mode=all". Keywords include numbers, quoted words, compound words, contractions and capitalized words. Words that negate or
-/// reverse a sentence are also keywords.
+/// on every peer, because it uses only integers and FNV-1a hashes. Two lessons match only if they have the same keywords in the same order. Keywords are
+/// numbers, quoted words, compound words, contractions, capitalized words, and words that negate or reverse a sentence. For example, "with mode=any" does not
+/// match "with mode=all".
 /// </summary>
 internal sealed class BulletTextFeatures
 {
@@ -180,7 +180,8 @@ internal sealed class BulletTextFeatures
     }
 
     /// <summary>
-    /// The keywords of the text, such as numbers, quoted words and negations. Two playbook lessons are compared for similarity only if they have the same key.
+    /// The words that strongly affect the text's meaning, such as numbers, quoted words and negations. Two playbook lessons are compared for similarity only if
+    /// these words are the same in both.
     /// </summary>
     public string Key { get; }
 

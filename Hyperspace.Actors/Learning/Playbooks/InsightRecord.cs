@@ -19,8 +19,8 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
     public BulletEvidence Evidence => BulletEvidence.From(Count);
 
     /// <summary>
-    /// A total order that puts records with higher counts first. Counts only grow, so an author's newer record for a lesson sorts before its older record,
-    /// regardless of timestamps.
+    /// A comparer that puts the records with the highest rating counts first. Counts only grow, so an author's newer record for a playbook lesson sorts before
+    /// the older one, regardless of timestamps.
     /// </summary>
     public static IComparer<InsightRecord> MostEvidenceFirst { get; } =
         Comparer<InsightRecord>.Create(

@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Chooses which of this peer's rating counters to evict when there are too many. Each counter tracks how well one playbook lesson has worked. Counters of
-/// pruned lessons are evicted first if they have not changed since the pruning, because the pruning record holds the same values. Otherwise, the lowest counter
-/// is evicted. The newest counters are exempt, because they have not had time to grow.
+/// Chooses which of this peer's rating counters to evict when there are too many. Each counter tracks how well one playbook lesson has worked. A counter is
+/// evicted first if its lesson was pruned and it has not changed since. Its values are not lost, because they were saved when the lesson was pruned. Otherwise,
+/// the lowest counter is evicted. The newest counters are exempt, because they have not had time to grow.
 /// </summary>
 internal static class LocalInsightEviction
 {
@@ -20,7 +20,8 @@ internal static class LocalInsightEviction
     );
 
     /// <summary>
-    /// Returns the record to evict. For a given set of pruned lessons, the result is the same regardless of the order in which the records arrived.
+    /// Returns which of this peer's records of playbook lesson ratings to evict. If the same lessons have been pruned, the result does not depend on the order
+    /// in which records arrived.
     /// </summary>
     /// <param name="records">The records, numbering one more than the limit.</param>
     /// <param name="findTombstone">A function that returns this peer's tombstone for a bullet, or null if there is none.</param>

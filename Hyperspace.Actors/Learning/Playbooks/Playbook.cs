@@ -37,10 +37,10 @@ internal sealed class Playbook
         }
     }
 
-    /// <summary>All bullets, including hidden bullets, best first.</summary>
+    /// <summary>All lessons, including hidden ones, best first.</summary>
     public IReadOnlyList<EvaluatedBullet> All { get; }
 
-    /// <summary>The trust weight of each author at the time when the playbook was built.</summary>
+    /// <summary>How much this peer trusted each author when the playbook was built.</summary>
     public AuthorWeights Weights { get; }
 
     /// <summary>The bullets that are shown to callers, best first.</summary>

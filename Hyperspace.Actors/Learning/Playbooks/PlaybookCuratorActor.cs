@@ -16,9 +16,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Maintains the playbook of one task type. This actor is a persistent child of <see cref="TaskTypeActor"/>. It keeps the stored runs and all peers' reported
-/// lessons in a <see cref="PlaybookCuratorState"/>, and uses that state to answer queries. It also has each local run analyzed for lessons, and prunes
-/// ineffective lessons. Local changes are signed, persisted and published by gossip.
+/// Maintains the playbook of one task type. This actor is a persistent child of <see cref="TaskTypeActor"/>. Its state, a <see cref="PlaybookCuratorState"/>,
+/// holds the stored runs and the lessons that all peers reported. The actor answers queries from that state. It also requests an analysis of each local run to
+/// find new lessons, and prunes ineffective lessons. Local changes are signed, persisted and published by gossip.
 /// </summary>
 internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 {

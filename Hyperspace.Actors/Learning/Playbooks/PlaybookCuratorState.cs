@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 internal sealed class PlaybookCuratorState
 {
     /// <summary>
-    /// The maximum number of run ids that are remembered so that no local run is analyzed twice. Runs can be delivered again after a crash, but their number is
-    /// far below this limit.
+    /// The maximum number of run ids that are remembered so that no local run is analyzed twice. After a crash, some runs are delivered for analysis again, but
+    /// far fewer than this limit.
     /// </summary>
     public const int MaxReflectedRunIds = 1_024;
 
@@ -45,7 +45,7 @@ internal sealed class PlaybookCuratorState
     /// <summary>The stored runs, best first.</summary>
     public IReadOnlyList<StoredTrajectory> Runs { get; }
 
-    /// <summary>The ratings and pruning decisions that peers have reported for each playbook lesson.</summary>
+    /// <summary>The ratings that peers have reported for each playbook lesson, and their decisions to remove lessons.</summary>
     public PlaybookState Playbook { get; }
 
     /// <summary>The signed envelopes that contain the stored lesson ratings and pruning decisions. Envelopes with the most ratings come first.</summary>
@@ -83,8 +83,8 @@ internal sealed class PlaybookCuratorState
     }
 
     /// <summary>
-    /// Builds the playbook, using the given trust weight for each author. Runs by untrusted authors are used only if there are no other runs. This prevents an
-    /// attacker from fabricating runs to make a bad tool or parameter look successful.
+    /// Builds the playbook, using the given trust weight for each author. Runs by untrusted authors are used only if there are no runs by trusted authors. This
+    /// prevents an attacker from fabricating runs to make a bad tool or parameter look successful.
     /// </summary>
     public Playbook BuildPlaybook(AuthorWeights weights)
     {

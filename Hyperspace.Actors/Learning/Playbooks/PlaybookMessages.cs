@@ -22,6 +22,6 @@ internal static class PlaybookMessages
         public static Prune Instance { get; } = new();
     }
 
-    /// <summary>Delivers the reflection on a run to the playbook actor.</summary>
+    /// <summary>A message that delivers a run's analysis to the playbook actor.</summary>
     public sealed record ReflectionCompleted(Reflection Reflection, string TrajectoryId);
 }

@@ -13,24 +13,23 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// <summary>The validation rules for playbook lessons (bullets), their outcome counts and their pruning records (tombstones).</summary>
 public static partial class PlaybookRules
 {
-    /// <summary>The maximum number of new lessons in one reflection.</summary>
+    /// <summary>The maximum number of playbook lessons in one submission.</summary>
     public const int MaxInsights = 16;
 
     /// <summary>
-    /// The maximum number of lessons in one playbook update. The same limit applies separately to the update's records of pruned lessons. The limit is small
-    /// because an update is signed as a whole, and must be stored as long as any part of it is needed.
+    /// The maximum number of lessons in one playbook update. An update can also list up to this many removed (pruned) lessons. The limit is small because an
+    /// update is signed as a whole. The entire update must therefore be stored as long as any lesson in it is needed.
     /// </summary>
     public const int MaxBulletsPerDelta = 4;
 
-    /// <summary>The maximum length of a bullet's text, in UTF-8 bytes.</summary>
+    /// <summary>The maximum length of a playbook lesson's text, in UTF-8 bytes.</summary>
     public const int MaxTextBytes = 1_024;
 
-    /// <summary>The maximum number of sources that a bullet lists.</summary>
+    /// <summary>The maximum number of sources listed for a playbook lesson.</summary>
     public const int MaxSources = 16;
 
     /// <summary>
-    /// The maximum number of authors that are listed individually in the record of a pruned lesson (a tombstone). The record stores each listed author's
-    /// ratings of the lesson.
+    /// The maximum number of authors whose ratings are stored individually in a tombstone. A tombstone is the record that a playbook lesson was pruned.
     /// </summary>
     public const int MaxAuthorsSeen = 24;
 

@@ -22,9 +22,9 @@ internal sealed record PlaybookLimits(int MaxLocal, int MaxRemote, int MaxLocalT
 
 /// <summary>
 /// A CRDT that holds all peers' ratings of the playbook lessons (bullets) for one task type. For each author and lesson, it stores the latest signed rating
-/// counts and the latest pruning record (tombstone). The counts in both only grow, so reordering, duplicates and network partitions do not affect the state.
-/// Lessons that are generated from stored runs are not kept here; <see cref="IReflector"/> computes them. The <see cref="Playbook"/> class reads this state and
-/// never modifies it.
+/// counts and the latest record that the lesson was pruned (a tombstone). All stored counts only grow, so reordering, duplicates and network partitions do not
+/// affect the state. Lessons that are generated from stored runs are not kept here; <see cref="IReflector"/> computes them. The <see cref="Playbook"/> class
+/// reads this state and never modifies it.
 /// </summary>
 internal sealed class PlaybookState
 {
@@ -54,11 +54,13 @@ internal sealed class PlaybookState
     /// <summary>All authors' outcome counts, highest first.</summary>
     public IReadOnlyList<InsightRecord> Records => field ??= [.. _local.Records.Concat(_remote.Records).Order(InsightRecord.MostEvidenceFirst)];
 
-    /// <summary>All records of decisions to prune a playbook lesson. Decisions that were based on the most ratings come first.</summary>
+    /// <summary>
+    /// The records of all decisions to prune a playbook lesson. They are sorted by the number of ratings behind each decision, highest first.
+    /// </summary>
     public IReadOnlyList<TombstoneRecord> Tombstones =>
         field ??= [.. _localTombstones.Records.Concat(_remoteTombstones.Records).Order(TombstoneRecord.MostCoveredFirst)];
 
-    /// <summary>The distinct signed envelopes of the stored records, highest outcome counts first.</summary>
+    /// <summary>The signed messages that contain the stored lesson ratings, without duplicates, highest counts first.</summary>
     public IEnumerable<SignedEnvelope> Envelopes =>
         Records
             .Select(record => record.Envelope)
@@ -78,7 +80,10 @@ internal sealed class PlaybookState
     /// <summary>Returns this peer's rating counts for a playbook lesson, or null if there are none.</summary>
     public InsightRecord? FindLocalRecord(string bulletId) => _local.Find(Self, bulletId);
 
-    /// <summary>Merges a verified envelope. Returns the same instance if nothing changes, and also sets a refusal if the envelope is invalid.</summary>
+    /// <summary>
+    /// Merges a signed playbook update whose signature is verified. Returns the same instance if nothing changes. If the content is invalid, also sets a
+    /// refusal.
+    /// </summary>
     public PlaybookState Merge(SignedEnvelope envelope, string taskType, out Refusal? refusal) =>
         PlaybookRecords.Read(envelope, taskType, out refusal) is { } records ? Merge(records) : this;
 
@@ -113,8 +118,8 @@ internal sealed class PlaybookState
 
     /// <summary>
     /// Converts the analysis of a run (a reflection) into playbook changes. Returns an empty list if nothing changes. The changes contain this peer's new
-    /// rating totals, not increments. A run counts only once per lesson. Lessons that were generated from stored runs and that no peer has reported are not
-    /// rated, because they are scored directly from those runs.
+    /// rating totals, not increments. A run counts only once per lesson. A lesson that was computed from stored runs is scored directly from those runs. It is
+    /// therefore not rated here, unless a peer has also reported it.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="reflection">The new insights and the tags of existing bullets.</param>
@@ -176,9 +181,9 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// Returns a playbook change that prunes ineffective lessons, or null if nothing changes. Pruning is permanent, so ratings count only if their authors have
-    /// earned trust. Each pruned lesson needs a pruning record (tombstone), and this peer never evicts its own. Once the limit on these records is reached,
-    /// further ineffective lessons are hidden but not pruned.
+    /// Returns a playbook change that prunes ineffective lessons, or null if nothing changes. Pruning is permanent, so a lesson's ratings count only if their
+    /// authors have earned trust. This peer stores a record (tombstone) for each lesson that it prunes, and never evicts these records. Once their number
+    /// reaches the limit, further ineffective lessons are hidden but not pruned.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="current">The playbook built from this state.</param>

@@ -45,9 +45,9 @@ internal sealed class TombstoneRecord : IBulletRecord
         );
 
     /// <summary>
-    /// Creates the record of a pruned lesson (a tombstone) from the lesson's current rating counts. All counts in <paramref name="previous"/> are carried over,
-    /// even if the ratings that they came from have since been evicted. No count ever decreases. If the peer that prunes the lesson has rated it, that peer's
-    /// counts are always listed individually. Returns null if nothing changes.
+    /// Creates the record of a pruned lesson (a tombstone) from the lesson's current rating counts. No count ever decreases: all counts in the
+    /// <paramref name="previous"/> tombstone are carried over, even if the underlying ratings have been evicted. Only a limited number of authors are listed
+    /// individually, but the peer that prunes the lesson is always listed if it has rated the lesson. Returns null if nothing changes.
     /// </summary>
     /// <param name="bulletId">The bullet's id.</param>
     /// <param name="records">The counters of trusted authors to cover. Only evidence beyond these values will count afterward.</param>
@@ -85,12 +85,12 @@ internal sealed class TombstoneRecord : IBulletRecord
     }
 
     /// <summary>
-    /// Returns an author's rating counts as they were when the lesson was pruned. If this record does not list the author, returns the single set of counts
-    /// that stands for all unlisted authors.
+    /// Returns an author's rating counts as they were when the lesson was pruned. All authors that this record does not list individually share one set of
+    /// counts, which is returned for any of them.
     /// </summary>
     public BulletEvidence GetCoveredEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : _unlistedAuthors;
 
-    /// <summary>Returns an author's rating counts as they were when the lesson was pruned, or null if this record does not list the author.</summary>
+    /// <summary>Returns an author's counts of ratings for the lesson at the time it was pruned, or null if this record does not list the author.</summary>
     public BulletEvidence? FindListedEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : null;
 
     private ulong GetTotalCovered() => _seen.Values.Aggregate(_unlistedAuthors.Total, (sum, seen) => sum + seen.Total);

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// </summary>
 internal sealed class ChatReflector : IRunReflector, IDisposable
 {
-    /// <summary>The maximum number of model calls for one reflection.</summary>
+    /// <summary>The maximum number of model calls for analyzing one run.</summary>
     public const int MaxRounds = 3;
 
     /// <summary>The default timeout for one model call.</summary>

@@ -62,7 +62,7 @@ internal sealed class ContrastReflector : IReflector
 
     /// <summary>
     /// Derives a playbook lesson for each tool or provider that the runs used. If any run succeeded with that tool or provider, the lesson recommends it. If
-    /// only runs that used something else succeeded, the lesson warns against it.
+    /// runs failed with it and succeeded only with an alternative, the lesson warns against it.
     /// </summary>
     private static IEnumerable<DerivedBullet> DeriveChoices(
         string section,

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// <summary>Parses a model's analysis of a run, with strict validation and size limits.</summary>
 internal static class ReflectionResponseParser
 {
-    /// <summary>The maximum length of a response in characters.</summary>
+    /// <summary>The maximum length of a model's response, in characters.</summary>
     public const int MaxLength = 16 * 1024;
 
     /// <summary>The maximum number of new playbook lessons that are accepted from one model response.</summary>
@@ -18,8 +18,8 @@ internal static class ReflectionResponseParser
 
     /// <summary>
     /// Parses a model's analysis of a run. Returns null and sets a reason if the response does not have the requested format. If the model did not rate a
-    /// lesson that was in the prompt, the lesson is rated neutral. Lessons that were left out of the prompt are rated by whether the run succeeded. New lessons
-    /// are dropped if their text is invalid or their section does not allow free text.
+    /// lesson that was in the prompt, the lesson is rated neutral. Lessons that the run used but the prompt omitted are rated by whether the run succeeded. A
+    /// new lesson is dropped if its text is invalid or its playbook section does not allow free text.
     /// </summary>
     public static Reflection? Parse(string response, FinishedRun finished, out string reason)
     {

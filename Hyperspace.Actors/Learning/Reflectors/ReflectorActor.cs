@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
 /// Analyzes the finished local runs of one task type, and replies with new playbook lessons and ratings of existing ones. Runs are analyzed one at a time on a
-/// background task. If a run cannot be analyzed, the lessons that it used are rated only by whether it succeeded. This happens when the analysis fails, when
-/// the actor stops, or when the run is the oldest in an overflowing queue. Every run therefore produces ratings.
+/// background task. A run goes unanalyzed if the analysis fails, if the actor stops, or if the run is dropped as the oldest in a full queue. The lessons used
+/// in that run are then rated only by whether the run succeeded. Every run therefore produces ratings.
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor
 {

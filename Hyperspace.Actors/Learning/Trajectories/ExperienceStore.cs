@@ -283,8 +283,8 @@ internal sealed class ExperienceStore : IExperienceStore
     }
 
     /// <summary>
-    /// Restores runs that were saved by an older version of this program. That version backed up the SQLite file to the peer's database, and stored runs that
-    /// were missing from the backup as separate records. The restored runs are processed again like newly recorded runs.
+    /// Restores runs that were saved by an older version of this program. That version backed up the SQLite file to the peer's database. Any run that was
+    /// missing from the backup was saved as a separate record. The restored runs are processed like newly recorded runs.
     /// </summary>
     private void ReplayLegacyRuns(IReadOnlyList<byte[]> records)
     {

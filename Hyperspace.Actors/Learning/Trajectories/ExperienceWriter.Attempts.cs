@@ -5,7 +5,7 @@ internal sealed partial class ExperienceWriter
 {
     /// <summary>
     /// Saves the number of attempts and successes for a run's goal (its task input). The stored counts are overwritten even if the number of attempts is
-    /// unchanged. This is because the same number can occur twice when an attempt is rolled back.
+    /// unchanged. An attempt can be rolled back, so the next attempt may have the same number but a different outcome.
     /// </summary>
     private void SaveAttempts(long taskType, StoredTrajectory run)
     {

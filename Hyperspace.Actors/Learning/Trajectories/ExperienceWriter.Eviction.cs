@@ -130,8 +130,8 @@ internal sealed partial class ExperienceWriter
     }
 
     /// <summary>
-    /// Deletes authors that have no runs. Anyone can create identities for free, so the authors table would otherwise grow without limit. This method is called
-    /// at startup and whenever the number of new authors reaches a threshold. The threshold equals the maximum number of runs per task type.
+    /// Deletes authors that have no runs. Anyone can create identities for free, so the authors table would otherwise grow without limit. The cleanup runs at
+    /// startup and again after every N new authors, where N is the maximum number of runs per task type.
     /// </summary>
     private void DeleteUnusedAuthors()
     {

@@ -172,7 +172,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         return finish.ExecuteNonQuery() > 0;
     }
 
-    /// <summary>Adds the full version of a large run that is stored in truncated form. Returns false if no stored run refers to that version.</summary>
+    /// <summary>Adds the full content of a large run whose truncated copy is already stored. Returns false if no stored run refers to that content.</summary>
     public bool AddBody(RunBody body)
     {
         var hash = Convert.FromHexString(body.Hash);

@@ -8,12 +8,12 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal readonly record struct Attempts(uint Tries, uint Successes);
 
 /// <summary>
-/// Immutable counts of how often this peer has attempted each goal (a distinct task input) of one task type. Only the most recently attempted goals are
-/// tracked. Every attempt is counted, even if its run has been evicted or has not been written yet.
+/// Immutable counts of how often this peer has attempted each distinct input of one task type. Only the most recently attempted inputs are tracked. An attempt
+/// counts even if its recorded run has been evicted or has not been stored yet.
 /// </summary>
 internal sealed class GoalAttempts
 {
-    /// <summary>The maximum number of goals tracked per task type.</summary>
+    /// <summary>The maximum number of distinct task inputs tracked per task type.</summary>
     public const int MaxGoals = 2_048;
 
     // The measured size of a goal's key, its counters and its dictionary node.
@@ -38,8 +38,8 @@ internal sealed class GoalAttempts
     public Attempts? Find(string goal) => _goals.TryGetValue(goal, out var found) ? found.Attempts : null;
 
     /// <summary>
-    /// Sets the number of attempts and successes for a goal (a distinct task input). The least recently attempted goals are evicted once the number of goals is
-    /// more than 1/16 above the limit.
+    /// Sets the number of attempts and successes for a goal (a distinct task input). If the number of goals exceeds the limit by more than about 6%, the least
+    /// recently attempted goals are evicted.
     /// </summary>
     public GoalAttempts With(string goal, Attempts attempts)
     {
@@ -52,7 +52,7 @@ internal sealed class GoalAttempts
         );
     }
 
-    /// <summary>Removes one attempt from a goal's counts. Used when the attempt's run could not be recorded.</summary>
+    /// <summary>Removes one attempt from the counts for a task input. Used when the run of that attempt could not be recorded.</summary>
     public GoalAttempts UndoAttempt(string goal, bool success) =>
         Find(goal) is { Tries: > 0 } attempts
             ? With(goal, new Attempts(attempts.Tries - 1, Math.Min(attempts.Tries - 1, attempts.Successes - (success && attempts.Successes > 0 ? 1U : 0))))

@@ -27,8 +27,8 @@ internal enum RunWriteResult
 internal sealed record RunBody(string Hash, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
-/// The session id and context id of a local run. They identify the playbook lessons and examples that the agent was given for the run. The ids are not
-/// published, because callers choose them and other peers do not need them.
+/// The ids of the session and the learning context of a local run. They identify the playbook lessons and examples that the agent was given for the run. The
+/// ids are not published, because callers choose them and other peers do not need them.
 /// </summary>
 /// <param name="ContextId">The id of the context that the run was recorded with, or null if there is none.</param>
 /// <param name="SessionId">The id of the run's session, or null if there is none.</param>
@@ -91,8 +91,8 @@ internal interface IExperienceStore : IAsyncDisposable
     Task<GoalAttempts> GetAttemptsAsync(string taskType);
 
     /// <summary>
-    /// Loads the signed runs of a task type that should be held in memory, in any order. The result may contain extra runs. It always contains every run that
-    /// <see cref="TrajectoryState"/> would select from the whole store.
+    /// Loads the signed runs of a task type in order to hold them in memory. The result, in any order, contains every run that <see cref="TrajectoryState"/>
+    /// would keep if it were given the whole store. The result may also contain other runs.
     /// </summary>
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
@@ -105,7 +105,7 @@ internal interface IExperienceStore : IAsyncDisposable
     /// </summary>
     Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes);
 
-    /// <summary>Stores the full version of a large run that is stored in truncated form. Returns false if no stored run refers to that version.</summary>
+    /// <summary>Stores the full content of a large run whose truncated copy is already stored. Returns false if no stored run refers to that content.</summary>
     Task<bool> AddBodyAsync(RunBody body);
 
     /// <summary>Returns the full content of a large run by its hash, or null if the content is not stored.</summary>

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Reads local runs that were saved by older versions of this program. Those versions kept a copy of the SQLite file in the peer's database, and stored some
-/// runs there as separate records.
+/// Reads local runs that were saved by older versions of this program. Those versions saved a copy of the SQLite file of runs in the peer's database. They also
+/// saved some runs in that database as separate records.
 /// </summary>
 internal static class LegacyRunRecords
 {

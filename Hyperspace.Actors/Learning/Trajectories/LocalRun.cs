@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="Body">The full run if the signed message is a compact record, or null otherwise.</param>
 internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, Trajectory Signed, RunBody? Body)
 {
-    /// <summary>Validates and signs the run in a record request. Returns null and sets a refusal if the run is invalid.</summary>
+    /// <summary>Validates and signs a run that this peer was asked to record. Returns null and sets a refusal if the run is invalid.</summary>
     /// <param name="command">The record request.</param>
     /// <param name="storedRuns">The stored runs of the task type.</param>
     /// <param name="attempts">This peer's attempt counts for the goals of the task type.</param>
@@ -62,9 +62,9 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     }
 
     /// <summary>
-    /// Returns how often the author has attempted this run's task input and how often it succeeded, including this run. Both counts are 0 if the run is a
-    /// corrected version of a failed run, because a correction is not a new attempt. If the input's counts are not tracked, the earlier counts are read from
-    /// the author's stored runs.
+    /// Returns how many times the author has attempted this run's task input, and how many of those attempts succeeded. The counts include this run. Both
+    /// counts are 0 if the run is a corrected version of a failed run, because a correction is not a new attempt. If no counts are cached for the input, the
+    /// earlier counts are read from the author's stored runs.
     /// </summary>
     private static (uint Tries, uint Successes) CountAttempts(Trajectory run, GoalAttempts attempts, IEnumerable<StoredTrajectory> storedRuns, string author)
     {

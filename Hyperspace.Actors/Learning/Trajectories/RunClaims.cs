@@ -3,15 +3,15 @@ using Hyperspace.Actors.Reputation;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Converts runs to claims, so that the results of different authors can be compared. A claim states that a sequence of steps succeeds or fails for a given
+/// Converts runs to claims, so that different authors' results can be compared. A claim states that a certain sequence of steps succeeded or failed for a given
 /// task input.
 /// </summary>
 internal static class RunClaims
 {
     /// <summary>
-    /// Converts runs to claims that a sequence of steps succeeds or fails for a task input. Only inputs that <paramref name="self"/> has also attempted are
-    /// included. A run produces a claim only if it clearly succeeded or failed. Corrected versions of failed runs are skipped. Truncated runs are also skipped,
-    /// because their steps are incomplete.
+    /// Converts each run to a claim, which states that a sequence of steps succeeds or fails for a task input. Only inputs that the local peer
+    /// (<paramref name="self"/>) has also attempted are included. A run produces a claim only if it clearly succeeded or failed. Corrected versions of failed
+    /// runs are skipped. Truncated runs are also skipped, because their steps are incomplete.
     /// </summary>
     public static IEnumerable<Claim> FromRuns(string self, IReadOnlyList<StoredTrajectory> runs)
     {

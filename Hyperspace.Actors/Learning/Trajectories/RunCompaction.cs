@@ -15,11 +15,15 @@ internal static class RunCompaction
     public const int MaxBytes = 15 * 1024;
 
     /// <summary>
-    /// The length to which the input of a large run is truncated, in UTF-8 bytes. The limit is the same for every run, because runs are grouped by their input.
+    /// The length to which the input of a large run is truncated, in UTF-8 bytes. The limit is fixed, so that runs with the same input can still be grouped
+    /// together after truncation.
     /// </summary>
     public const int MaxInputBytes = 4 * 1024;
 
-    /// <summary>The length to which text fields other than the input are truncated, in UTF-8 bytes. A lower limit is used when a run has many fields.</summary>
+    /// <summary>
+    /// The size, in UTF-8 bytes, to which a large run's text fields are truncated. This limit does not apply to the run's input. A lower limit is used when a
+    /// run has many fields.
+    /// </summary>
     public const int MaxFieldBytes = 512;
 
     private const string Ellipsis = "…";

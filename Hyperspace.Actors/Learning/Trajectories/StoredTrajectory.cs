@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal enum RunPool
 {
-    /// <summary>Runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
+    /// <summary>The pool for runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
     Runs,
 
     /// <summary>Runs with a reward of at most <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
@@ -72,7 +72,7 @@ internal sealed class StoredTrajectory
     /// <summary>The hashes of the words in the input, in ascending order.</summary>
     public IReadOnlyList<uint> Terms => _terms;
 
-    /// <summary>A key that is equal for runs that were given the same task.</summary>
+    /// <summary>A key that is shared by all runs with the same task input.</summary>
     public string Goal { get; }
 
     /// <summary>A key that is equal for runs that took the same steps with the same parameters.</summary>
@@ -84,7 +84,7 @@ internal sealed class StoredTrajectory
     /// <summary>The number of times that the author had attempted the same task input, including this run. The value is 0 if unknown.</summary>
     public uint Tries { get; }
 
-    /// <summary>The number of times that the author had succeeded at the same task input, including this run.</summary>
+    /// <summary>The number of times that the run's author had succeeded on the same task input, counting this run if it succeeded.</summary>
     public uint Successes { get; }
 
     /// <summary>The SHA-256 hash of the full run as lowercase hex, or null if this run was not truncated.</summary>
@@ -111,7 +111,7 @@ internal sealed class StoredTrajectory
     /// </summary>
     public bool IsRepair => Repairs is not null;
 
-    /// <summary>The id of the failed run that this run is a corrected version of, or null if this run is not a correction.</summary>
+    /// <summary>If this run corrects a failed run, the id of that failed run. Otherwise null.</summary>
     public string? Repairs { get; }
 
     /// <summary>

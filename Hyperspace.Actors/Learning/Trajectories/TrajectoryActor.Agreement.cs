@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Compares other authors' stored runs with this peer's runs, and reports the results to the reputation actor (docs/decisions, ADR-0023). The reports state how
-/// often each author agrees with this peer, and how well the author's earlier runs predicted local results.
+/// The part of the actor that compares other peers' runs with local runs (docs/decisions, ADR-0023). It measures how often each peer's results agree with local
+/// results, and how well that peer's earlier runs predicted them. The measurements are sent to the reputation actor.
 /// </summary>
 internal sealed partial class TrajectoryActor
 {

@@ -18,7 +18,7 @@ internal sealed partial class TrajectoryActor
     private Dictionary<string, bool> _trustedAuthors = [];
     private long _trustVersion;
 
-    /// <summary>Creates an empty in-memory set of runs that uses the current trust in each author.</summary>
+    /// <summary>Creates an empty in-memory set of runs. The set uses the current trust in each run's author.</summary>
     private TrajectoryState CreateEmptyState()
     {
         _trustVersion = _trust?.Version ?? 0;
@@ -62,7 +62,7 @@ internal sealed partial class TrajectoryActor
         );
     }
 
-    /// <summary>Ranks the runs in memory together with the given runs, using the current trust in each author.</summary>
+    /// <summary>Ranks all runs again, including the given additional runs, based on the current trust in each author.</summary>
     private void Rerank(IReadOnlyList<StoredTrajectory> additionalRuns)
     {
         var before = _state.BestFirst;

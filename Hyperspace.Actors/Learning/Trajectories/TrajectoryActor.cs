@@ -291,7 +291,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Ranks the new runs, reports the resulting set of best runs to the parent, and sends the pending replies.</summary>
+    /// <summary>Ranks the newly arrived runs and reports any change in the best runs to the parent actor. Then sends the pending replies.</summary>
     private void RankNewRuns()
     {
         Timers.Cancel(nameof(RankDue));
@@ -313,10 +313,10 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     /// <summary>The result of writing a local run to the store.</summary>
     private sealed record RunWritten(Recording Recording, RunWriteResult Outcome);
 
-    /// <summary>A local run that is being recorded, together with the actor to reply to and the run's context and session ids.</summary>
+    /// <summary>A local run that is being recorded, together with the actor to reply to. Also holds the run's context id and session id.</summary>
     private sealed record Recording(LocalRun Local, IActorRef Caller, RunOrigin Origin);
 
-    /// <summary>The result of looking up a run's session. The refusal is null if the session exists on this peer.</summary>
+    /// <summary>The result of checking that a run's session exists on this peer. The refusal is null if it does.</summary>
     private sealed record SessionChecked(Recording Recording, Refusal? Error);
 
     private sealed class RankDue

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Looks up one run by id, and fetches the full run if requested. The lookup runs outside the actor's message loop, because it reads from disk and calls other
-/// peers.
+/// The part of the actor that looks up a run by id and, on request, fetches its untruncated version. The lookup executes outside the actor's message loop,
+/// because it reads from disk and calls other peers.
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor
 {

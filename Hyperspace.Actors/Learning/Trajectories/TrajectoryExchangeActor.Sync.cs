@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor
 {
-    /// <summary>The maximum number of signed records, other than runs, that one sync fetches. The next sync fetches the rest.</summary>
+    /// <summary>The maximum number of signed records that one sync fetches, not counting records of runs. The next sync fetches the rest.</summary>
     public const int MaxNonRunEnvelopes = 4_096;
 
     // Allows time for the journal write and for activating the task type.
@@ -104,8 +104,8 @@ internal sealed partial class TrajectoryExchangeActor
     }
 
     /// <summary>
-    /// Sends signed records to the parent actor, which forwards them to the child actor that stores them. Returns null if the records were not processed, for
-    /// example because of a timeout.
+    /// Sends signed records to the parent actor, which passes them on to be stored. Returns null if the records were not processed, for example because of a
+    /// timeout.
     /// </summary>
     private static async Task<TrajectoryMessages.Ingested?> IngestAsync(
         IReadOnlyList<SignedEnvelope> envelopes,

@@ -12,8 +12,8 @@ internal static class TrajectoryMessages
     public sealed record Ingest(SignedEnvelope Envelope);
 
     /// <summary>
-    /// A message that tells the actor that syncs with other peers to buffer signed records until the task type is loaded into memory again. The buffer has a
-    /// size limit.
+    /// A message that asks for signed records to be buffered until the task type's data is loaded into memory again. It is sent to the actor that syncs with
+    /// other peers. The buffer has a size limit.
     /// </summary>
     public sealed record Defer(ReceivedEnvelopes Received);
 
@@ -26,14 +26,14 @@ internal static class TrajectoryMessages
     public sealed record NeighborConnected(PeerId Peer);
 
     /// <summary>
-    /// A message that contains the signed records, other than runs, that should now be shared with neighbors. It is sent to the actor that syncs with them, and
-    /// only while the task type is loaded in memory.
+    /// A message that lists the signed records that should now be shared with neighbors. Runs are not included. It is sent to the actor that syncs with
+    /// neighbors, and only while the task type's data is in memory.
     /// </summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
 
     /// <summary>
-    /// A message that requests the signed records that were buffered while the task type was not loaded in memory. It is sent to the buffering actor when the
-    /// task type is loaded. The reply is <see cref="DeferredDelivered"/>.
+    /// A message that requests the signed records that were buffered while a task type's data was not in memory. It is sent to the actor that holds the buffer
+    /// once the data is loaded. The reply is <see cref="DeferredDelivered"/>.
     /// </summary>
     public sealed record DeliverDeferred;
 
@@ -43,7 +43,7 @@ internal static class TrajectoryMessages
     /// <summary>A message that reports that a local run was stored. The actor that syncs with other peers then discards its cached list of run ids.</summary>
     public sealed record LocalRunStored;
 
-    /// <summary>A message that notifies the actor that syncs with other peers that the task type was unloaded from memory.</summary>
+    /// <summary>A message that reports that the task type was unloaded from memory. It is sent to the actor that syncs with other peers.</summary>
     public sealed record Passivated;
 
     /// <summary>
@@ -58,7 +58,7 @@ internal static class TrajectoryMessages
     public sealed record RunsStored(IReadOnlyList<StoredTrajectory> Runs);
 
     /// <summary>
-    /// A message that asks the task type's actor to load the task type into memory. This is needed to answer a neighbor's request or to process buffered
+    /// A message that asks the actor for a task type to load its data into memory. The data is needed to answer a neighbor's request or to process buffered
     /// records.
     /// </summary>
     public sealed record ActivationRequested;
@@ -81,19 +81,20 @@ internal static class TrajectoryMessages
     }
 
     /// <summary>
-    /// A message that reports that the playbook has persisted what it learned from a local run. The run then no longer needs to be processed again after a
-    /// crash. The message goes to the actor that holds the runs and the actor that selects lessons and examples.
+    /// A message that reports that the lessons learned from a local run were persisted. After a crash, the run therefore does not need to be analyzed again.
+    /// The message has two recipients: the actor that holds the runs, and the actor that selects lessons and examples.
     /// </summary>
     public sealed record LocalRunReflected(string TrajectoryId);
 
     /// <summary>A message that asks the task type's actor to subscribe to the task type, so that its records are exchanged with other peers.</summary>
     public sealed record FollowRequested;
 
-    /// <summary>Asks the parent to publish an envelope on the mesh.</summary>
+    /// <summary>Asks the parent actor to gossip a signed record to other peers.</summary>
     public sealed record Publish(SignedEnvelope Envelope);
 
     /// <summary>
-    /// A message that delivers signed records from other peers to the task type's actor. The records all have the same type and are not runs.
+    /// A message that delivers signed records from other peers to the task type's actor. All records in one message have the same type. Runs are not delivered
+    /// this way.
     /// </summary>
     /// <param name="Envelopes">The verified envelopes. Never empty.</param>
     /// <param name="ReplyTo">
@@ -106,15 +107,19 @@ internal static class TrajectoryMessages
     public sealed record Ingested(IReadOnlyList<string> Rejected);
 
     /// <summary>
-    /// A message that tells the actor that holds a task type's runs to rank the newly arrived ones. The actor first reports any change to the set of best runs,
+    /// A message that requests a ranking of a task type's newly arrived runs. The actor that holds the runs first reports any change to the set of best runs,
     /// and then replies with <see cref="Ranked"/>.
     /// </summary>
     public sealed record Rank;
 
-    /// <summary>A reply that confirms that all runs received so far have been ranked, and that any change to the best runs has been reported.</summary>
+    /// <summary>
+    /// A reply that confirms that all runs received so far have been ranked. Any resulting change to the set of best runs has already been reported.
+    /// </summary>
     public sealed record Ranked;
 
-    /// <summary>A message that tells the actor that holds a task type's runs to rank them again if the trust in their authors has changed.</summary>
+    /// <summary>
+    /// A message that triggers a new ranking of a task type's runs if the trust in their authors has changed. It is sent to the actor that holds the runs.
+    /// </summary>
     public sealed class CheckTrust
     {
         /// <summary>The singleton instance.</summary>
@@ -122,8 +127,8 @@ internal static class TrajectoryMessages
     }
 
     /// <summary>
-    /// A message that stops the actor that holds a task type's runs, when the task type is unloaded. The message is sent through the actor that selects lessons
-    /// and examples, because some runs take the same route. This ensures that those runs arrive before the actor stops.
+    /// A message that stops the actor that holds a task type's runs. It is sent when the task type is unloaded from memory. The message is relayed by the actor
+    /// that selects lessons and examples, which also relays some runs. The message therefore cannot overtake those runs.
     /// </summary>
     public sealed record StopRuns;
 

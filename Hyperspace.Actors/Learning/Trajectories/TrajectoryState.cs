@@ -19,8 +19,8 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal sealed record TrajectoryLimits(int MaxRuns, int MaxFailures, int MaxLargeRuns, int MaxLargeFailures, int MaxSmallEnvelopeBytes)
 {
     /// <summary>
-    /// The maximum number of runs that are held in memory for one author and one task input. The limit applies separately to each category of runs, such as
-    /// failed runs.
+    /// The maximum number of runs that are held in memory for each combination of author and task input. The limit applies separately to each category of runs,
+    /// such as failed runs.
     /// </summary>
     public int MaxPerGoal { get; init; } = 16;
 
@@ -31,8 +31,8 @@ internal sealed record TrajectoryLimits(int MaxRuns, int MaxFailures, int MaxLar
     public int MaxRepairs { get; init; } = 128;
 
     /// <summary>
-    /// The maximum number of large repair runs (corrected versions of failed runs) that are held in memory. For small repair runs, see
-    /// <see cref="MaxRepairs"/>.
+    /// The maximum number of large repair runs that are held in memory. A repair run is a corrected version of a failed run. Small repair runs have their own
+    /// limit, <see cref="MaxRepairs"/>.
     /// </summary>
     public int MaxLargeRepairs { get; init; } = 16;
 
@@ -44,11 +44,11 @@ internal sealed record TrajectoryLimits(int MaxRuns, int MaxFailures, int MaxLar
 }
 
 /// <summary>
-/// The runs of one task type that are held in memory (the working set). The same runs are retained regardless of arrival order or duplicates. Runs are divided
-/// into pools, each with its own size limit. Local runs and trusted authors' runs have their own pools, so an attacker cannot displace them by creating many
-/// identities. Corrected versions of failed runs also have their own pools. The space in a pool is shared fairly at three levels. It is divided first among
-/// authors, then among each author's task inputs, and then among distinct sequences of steps (<see cref="StoredTrajectory.Shape"/>). Each author is also
-/// limited to a few runs per task input.
+/// The runs of one task type that are held in memory (the working set). The order in which runs arrive, and any duplicates, do not affect which runs are
+/// retained. Runs are divided into pools, each with its own size limit. Local runs and trusted authors' runs have their own pools, so an attacker cannot
+/// displace them by creating many identities. Corrected versions of failed runs also have their own pools. The space in a pool is divided fairly among authors.
+/// Each author's share is divided among that author's task inputs. Each input's share is divided among distinct sequences of steps
+/// (<see cref="StoredTrajectory.Shape"/>). Each author is also limited to a few runs per task input.
 /// </summary>
 internal sealed class TrajectoryState
 {

@@ -20,7 +20,7 @@ internal sealed class EmbeddingQueue
             ? TimeSpan.Zero
             : TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, 1 << Math.Min(_consecutiveFailures - 1, MaxDoublings)));
 
-    /// <summary>Returns the capability ids for the next request.</summary>
+    /// <summary>Returns the ids of the next batch of capabilities to embed.</summary>
     /// <param name="missing">The ids of the capabilities that have no vector.</param>
     public IReadOnlyList<string> NextBatch(IEnumerable<string> missing)
     {

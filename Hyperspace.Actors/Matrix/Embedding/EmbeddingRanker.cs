@@ -14,7 +14,7 @@ internal sealed class EmbeddingRanker
     private readonly string _model;
     private readonly Dictionary<string, float[]> _vectors = new(StringComparer.Ordinal);
 
-    /// <summary>Deletes the vectors of capabilities that no longer exist, then loads the model's remaining vectors.</summary>
+    /// <summary>Deletes the embeddings of capabilities that no longer exist, then loads the remaining ones for the given model.</summary>
     public EmbeddingRanker(MatrixStore store, string model)
     {
         (_store, _model) = (store, model);

@@ -1,9 +1,10 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// One author's success and failure counts for each capability. Counts are called proven if the author published them as a signed total (a delta). Individual
-/// results (votes) that arrive after that total are added provisionally. When there are too many capabilities, those without proven counts are evicted first,
-/// followed by those with the highest ids in ordinal order. The proven counts are therefore the same regardless of the order in which deltas and votes arrive.
+/// One author's success and failure counts for each capability. Counts are called proven if the author published them as a signed total. Results that the
+/// author reports individually after that total are added provisionally. When there are too many capabilities, those without proven counts are evicted first.
+/// Next are those whose ids sort last in ordinal order. The proven counts are therefore the same regardless of the order in which totals and individual results
+/// arrive.
 /// </summary>
 internal sealed class AuthorSums
 {
@@ -40,8 +41,8 @@ internal sealed class AuthorSums
     public bool IsFull => _sums.Count >= MatrixModel.MaxCapabilities;
 
     /// <summary>
-    /// The capability to evict next. Capabilities for which the author has not yet signed any totals are evicted first. Among equal candidates, the one with
-    /// the highest id is chosen.
+    /// The tool or other capability whose success and failure counts are evicted next. Capabilities for which the author has not yet signed any totals go
+    /// first. On a tie, the highest id is chosen.
     /// </summary>
     public string? EvictionCandidate => _unproven.Max ?? _proven.Max;
 
@@ -49,14 +50,14 @@ internal sealed class AuthorSums
     public string? HighestId => string.CompareOrdinal(_unproven.Max, _proven.Max) > 0 ? _unproven.Max : _proven.Max;
 
     /// <summary>
-    /// Returns whether the author's signed counts for a new capability take priority over the entry that would be evicted to make room
-    /// (<see cref="EvictionCandidate"/>).
+    /// Returns whether the author's signed counts for a new capability may replace an existing entry when there is no room. The entry that would be replaced is
+    /// <see cref="EvictionCandidate"/>.
     /// </summary>
     public bool Displaces(string capability) => _unproven.Count > 0 || string.CompareOrdinal(capability, _proven.Max) < 0;
 
     /// <summary>
-    /// Sets a capability's current success and failure counts. Also sets the portion of those counts that the author has confirmed in a signed total. Returns
-    /// the previous counts.
+    /// Sets an author's success and failure counts for a tool or other capability. Also records how much of those counts the author has confirmed in a signed
+    /// total. Returns the previous counts.
     /// </summary>
     /// <param name="capability">The capability id.</param>
     /// <param name="sums">The current sums. Empty sums remove the capability.</param>

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Matrix.Model;
 
-/// <summary>A success or failure of a capability that this peer observed itself.</summary>
+/// <summary>This peer's own observation that a capability succeeded or failed.</summary>
 /// <param name="Capability">The id of the capability that was used.</param>
 /// <param name="Terms">The query's terms.</param>
 /// <param name="Good">Whether the outcome was a success.</param>
@@ -36,8 +36,8 @@ internal sealed record LocalOutcomes
             : new LocalOutcomes { All = All.Dequeue().Enqueue(outcome), Count = Count };
 
     /// <summary>
-    /// Returns whether a new outcome is useful for evaluating other authors. An outcome is not useful if the same query already had the same outcome, or if
-    /// many recent outcomes concern the same capability.
+    /// Returns whether a new success or failure is useful for checking other peers' reports. It is not useful if the same tool (or other capability) already
+    /// gave the same result for the same query, or already has many recent results.
     /// </summary>
     public bool IsInformative(LocalOutcome outcome)
     {
@@ -47,8 +47,8 @@ internal sealed record LocalOutcomes
     }
 
     /// <summary>
-    /// Counts how often other authors' reports agree and disagree with the results that this peer observed. Each author is counted separately. Authors with no
-    /// comparable reports are omitted. Repeated results for the same query count once, and each capability contributes at most eight comparisons.
+    /// Counts how often each other peer's reports agree and disagree with the results that this peer observed. Peers with no comparable reports are omitted.
+    /// Repeated results for the same query count once. Each tool or other capability contributes at most eight comparisons.
     /// </summary>
     /// <param name="model">The model that holds the authors' sums.</param>
     /// <param name="self">The id of this peer, which is excluded.</param>

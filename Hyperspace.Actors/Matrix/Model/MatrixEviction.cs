@@ -3,9 +3,9 @@ using Hyperspace.Actors.Reputation;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Evicts the success and failure counts of capabilities when their storage is full. If there are too many authors, the least trusted author is evicted. Among
-/// equally trusted authors, the one with the fewest outcomes is evicted. If there is too much data, entries are evicted from the authors that use the most
-/// space relative to how much they are trusted. This peer's own counts are never evicted. This type is not thread-safe.
+/// Evicts success and failure counts for tools and other capabilities when the storage is full. If too many peers have contributed counts, the least trusted
+/// peer's counts are evicted. On a tie, the peer with the fewest outcomes is chosen. If the total size is too large, counts are evicted from the peers that use
+/// the most space relative to their trust. The local peer's own counts are never evicted. This type is not thread-safe.
 /// </summary>
 /// <param name="model">The model that holds the outcome sums.</param>
 /// <param name="proofs">The envelopes that prove the sums.</param>
@@ -14,13 +14,14 @@ namespace Hyperspace.Actors.Matrix.Model;
 internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
 {
     /// <summary>
-    /// The default limit on the total size of all success and failure counts and their signed envelopes. Size is measured in units of the memory needed to hold
-    /// the counts for one query word.
+    /// The default limit on the total size of all success and failure counts, including the signed messages that contain them. One unit of size is the memory
+    /// needed to hold the counts for one query word.
     /// </summary>
     public const long MaxSize = 8_000_000;
 
     /// <summary>
-    /// The number of bytes of signed envelopes on disk that count as one unit toward the size limit. In memory, one unit holds the counts for one query word.
+    /// Converts the disk size of signed envelopes to the units of the size limit: this many bytes count as one unit. One unit is also the memory needed for the
+    /// counts of one query word.
     /// </summary>
     public const int EnvelopeUnit = 64;
 
@@ -32,8 +33,8 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
     private long _trustVersion;
 
     /// <summary>
-    /// The current total size of all success and failure counts and their signed envelopes. Size is measured in units of the memory needed to hold the counts
-    /// for one query word.
+    /// The current total size of all success and failure counts, including the signed messages that carried them. One unit of size is the memory that the
+    /// counts for one query word take.
     /// </summary>
     public long Size => model.Size + (proofs.Bytes / EnvelopeUnit);
 
@@ -68,7 +69,7 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
         return true;
     }
 
-    /// <summary>Evicts capabilities if the total size exceeds the limit.</summary>
+    /// <summary>Evicts other peers' outcome counts if the total size exceeds the limit.</summary>
     public void Shrink()
     {
         var targetSize = maxSize;

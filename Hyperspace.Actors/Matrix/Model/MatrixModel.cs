@@ -9,16 +9,16 @@ internal enum VoteResult
     /// <summary>The vote was added to the author's counts.</summary>
     Applied,
 
-    /// <summary>The author's counts already include this vote or a newer one.</summary>
+    /// <summary>This vote, or a newer one by the same author, has already been counted.</summary>
     Duplicate,
 
     /// <summary>
-    /// The vote was not applied, because earlier votes by the same author are missing. The next totals that the author publishes will include the missing
-    /// votes.
+    /// The vote (a reported success or failure) was not applied, because earlier votes by the same author are missing. The next totals that the author
+    /// publishes will include the missing votes.
     /// </summary>
     OutOfOrder,
 
-    /// <summary>The model does not accept this author or capability.</summary>
+    /// <summary>The vote was rejected: its author or capability is not accepted.</summary>
     Refused,
 }
 
@@ -31,7 +31,10 @@ internal enum SumsResult
     /// <summary>Identical signed counts were already stored.</summary>
     Same,
 
-    /// <summary>The counts were already known from individually reported results, and the author has now confirmed them in a signed total.</summary>
+    /// <summary>
+    /// The stored counts did not change, but are now confirmed. They were built from individually reported results, and the author has now signed the same
+    /// total.
+    /// </summary>
     Proven,
 
     /// <summary>The signed counts were new and have been stored.</summary>
@@ -46,10 +49,10 @@ internal enum SumsResult
 internal readonly record struct SumsChange(string Author, string Capability, OutcomeSums Before, OutcomeSums After);
 
 /// <summary>
-/// Every author's success and failure counts, stored as a CRDT with one register per author and capability. When two values conflict, the one with more
-/// outcomes wins, and ties are broken by comparing bytes. Authors publish their counts as signed totals (deltas). Peers that receive the same deltas reach the
-/// same state, regardless of order or duplicates. Individually reported results (votes) are applied provisionally until the author's next delta arrives. This
-/// type is not thread-safe and belongs to one actor.
+/// A CRDT that stores how often each capability succeeded and failed, with one register per author and capability. When two values conflict, the one that
+/// counts more outcomes wins, and ties are broken by comparing bytes. Authors publish their counts as signed totals (deltas). Peers that receive the same
+/// deltas reach the same state, regardless of order or duplicates. Individually reported results (votes) are applied provisionally until the author's next
+/// delta arrives. This type is not thread-safe and belongs to one actor.
 /// </summary>
 /// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
 /// <remarks>
@@ -59,7 +62,7 @@ internal readonly record struct SumsChange(string Author, string Capability, Out
 /// </remarks>
 internal sealed class MatrixModel(string self = "")
 {
-    /// <summary>The maximum number of authors other than this peer.</summary>
+    /// <summary>The maximum number of other peers whose results are stored.</summary>
     public const int MaxAuthors = 4096;
 
     /// <summary>The maximum number of capabilities per author.</summary>
@@ -97,12 +100,12 @@ internal sealed class MatrixModel(string self = "")
     /// <summary>Returns the number of outcomes that an author has published.</summary>
     public ulong GetOutcomeCount(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Outcomes : 0;
 
-    /// <summary>Returns the total size of an author's outcome counts.</summary>
+    /// <summary>Returns the approximate memory used by an author's outcome counts.</summary>
     public long GetSize(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Size : 0;
 
     /// <summary>
-    /// Returns whether an author name refers to this peer. This peer has two names: its peer id, and the empty string, which is used for results that have not
-    /// been published.
+    /// Returns whether an author name refers to this peer. The name matches if it is this peer's id or the empty string. The empty string marks local results
+    /// that have not been published.
     /// </summary>
     public bool IsSelf(string author) => author.Length == 0 || author == self;
 
@@ -138,8 +141,8 @@ internal sealed class MatrixModel(string self = "")
     }
 
     /// <summary>
-    /// Applies a signed vote, which reports one success or failure of a capability. The vote is skipped if it is not the next one in the author's sequence for
-    /// that capability. It is also skipped if storing it would require an eviction.
+    /// Applies a signed vote, which reports one success or failure of a capability. Each author numbers its votes per capability, and a vote that is out of
+    /// sequence is skipped. A vote is also skipped if other data would have to be evicted to store it.
     /// </summary>
     public VoteResult Apply(string author, string capability, ulong ordinal, ReadOnlySpan<uint> terms, bool good)
     {
@@ -208,8 +211,8 @@ internal sealed class MatrixModel(string self = "")
     }
 
     /// <summary>
-    /// Evicts an author's counts for one capability. Capabilities for which the author has not yet signed any totals are evicted first. Among equal candidates,
-    /// the one with the highest id is chosen.
+    /// Evicts an author's success and failure counts for one tool or other capability. Capabilities for which the author has not yet signed any totals go
+    /// first. On a tie, the highest id is chosen.
     /// </summary>
     public void EvictLast(string author)
     {

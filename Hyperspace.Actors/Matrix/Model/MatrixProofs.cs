@@ -33,7 +33,7 @@ internal sealed class MatrixProofs
     /// <summary>Returns the keys of an author's envelopes.</summary>
     public IReadOnlyCollection<ulong> GetKeys(string author) => _authors.TryGetValue(author, out var known) ? known.Uses.Keys : [];
 
-    /// <summary>Returns the total size of an author's envelopes, in bytes.</summary>
+    /// <summary>Returns the total size of an author's signed messages, in bytes.</summary>
     public long GetBytes(string author) => _authors.TryGetValue(author, out var known) ? known.Bytes : 0;
 
     /// <summary>Returns whether an envelope is stored.</summary>
@@ -46,8 +46,8 @@ internal sealed class MatrixProofs
         _authors.TryGetValue(author, out var known) && known.Proofs.TryGetValue(capability, out var proof) ? proof.Outcomes : 0;
 
     /// <summary>
-    /// Records the signed envelope in which newly accepted success and failure counts arrived. Only one envelope is retained per author and capability. Returns
-    /// whether the given envelope is now the retained one.
+    /// Records the signed envelope that carried newly accepted success and failure counts. Only one envelope is kept per author and capability. Returns true if
+    /// the given envelope is the one that is kept.
     /// </summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="capability">The capability id.</param>
@@ -81,8 +81,8 @@ internal sealed class MatrixProofs
     }
 
     /// <summary>
-    /// Stops tracking the signed envelope for success and failure counts that were evicted. Returns the envelope's key if no other counts need the envelope, or
-    /// null otherwise.
+    /// Removes the link between evicted success and failure counts and the signed envelope that contained them. Returns the envelope's key if no other counts
+    /// need the envelope, or null otherwise.
     /// </summary>
     public ulong? Remove(string author, string capability)
     {

@@ -37,7 +37,8 @@ internal sealed class OutcomeSums
     public ulong Good { get; }
 
     /// <summary>
-    /// The approximate memory size. One unit is the memory needed to hold the counts for one query word. The size is 0 if there are no outcomes.
+    /// The approximate memory usage. It is measured in units of the space that one query word's success and failure counts take. The value is 0 if there are no
+    /// outcomes.
     /// </summary>
     public int Size => Outcomes == 0 ? 0 : FixedOverhead + _terms.Length;
 

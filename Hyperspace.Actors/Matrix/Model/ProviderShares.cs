@@ -42,8 +42,9 @@ internal sealed class ProviderShares(string self)
     }
 
     /// <summary>
-    /// Returns the capability to evict to make room for a new one, or null if nothing can be evicted. The provider that loses a capability must not end up with
-    /// fewer than the provider that gains one. Without this rule, two providers would evict each other's capabilities on every renewal.
+    /// Returns the capability to evict to make room for a new one, or null if nothing can be evicted. An eviction must not leave the affected provider with
+    /// fewer capabilities than the provider of the new one. Without this rule, two providers would evict each other's capabilities whenever they announce them
+    /// again.
     /// </summary>
     /// <param name="id">The id of the new capability.</param>
     public string? FindEvictionCandidate(string id)

@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Matrix.Model;
 internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
 {
     /// <summary>
-    /// The number of new outcomes after which another snapshot of an author's counts is taken. All outcomes added since the second-to-last snapshot count as
-    /// recent.
+    /// How many new outcomes an author must report before another snapshot of its success and failure counts is taken. The outcomes reported since the
+    /// second-to-last snapshot are considered recent.
     /// </summary>
     public const ulong Window = 64;
 
@@ -25,8 +25,8 @@ internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
     public long Size { get; private set; }
 
     /// <summary>
-    /// Takes a new snapshot of the counts of each author that has added enough outcomes since the previous snapshot. Also drops the snapshots of removed
-    /// authors.
+    /// Takes a new snapshot of an author's success and failure counts whenever that author has reported enough new outcomes. Also drops the snapshots of
+    /// removed authors.
     /// </summary>
     public void Update(MatrixModel model)
     {

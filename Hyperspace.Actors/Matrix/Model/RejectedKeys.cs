@@ -6,7 +6,9 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// </summary>
 internal sealed class RejectedKeys
 {
-    /// <summary>The maximum number of keys in one generation. The set consists of two generations: the current one and the previous one.</summary>
+    /// <summary>
+    /// The maximum number of rejected keys in one generation. Keys are kept in two generations, and the older one is discarded when the newer one is full.
+    /// </summary>
     public const int Capacity = 32768;
 
     private HashSet<ulong> _earlier = [];
@@ -26,6 +28,6 @@ internal sealed class RejectedKeys
     /// <summary>Returns whether a key was recently rejected.</summary>
     public bool Contains(ulong key) => _latest.Contains(key) || _earlier.Contains(key);
 
-    /// <summary>Discards the older generation of keys and starts a new generation.</summary>
+    /// <summary>Forgets the older of two batches of rejected keys, and starts a new batch.</summary>
     public void Age() => (_earlier, _latest) = (_latest, []);
 }

@@ -1,14 +1,14 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Selects the signed envelopes whose keys are listed in a sync reply. Only authors for which the two peers have different data are included. The reply's
-/// limited space is shared fairly among those authors.
+/// Selects which signed records to list, by key, in a sync reply. An author's records are included only if the two syncing peers have different data for that
+/// author. The reply's limited space is shared fairly among those authors.
 /// </summary>
 internal static class SyncKeyAllocator
 {
     /// <summary>
-    /// Selects the envelope keys to list in a sync reply. Authors with few keys have all of their keys listed. The remaining space is split equally among the
-    /// other authors. For each of those authors, a random range of keys is listed.
+    /// Selects the keys of the signed records to list in a sync reply. If an author has only a few records, all are listed. The remaining space is split
+    /// equally among the other authors. For each of those authors, a random range of keys is listed.
     /// </summary>
     /// <param name="authors">The keys of each author.</param>
     /// <param name="maxKeys">The maximum total number of keys.</param>

@@ -15,7 +15,10 @@ namespace Hyperspace.Actors.Matrix.Search;
 /// </summary>
 internal sealed partial class CapabilityIndex
 {
-    /// <summary>The maximum number of capabilities. At this limit, adding a capability requires evicting one from the provider that has the most.</summary>
+    /// <summary>
+    /// The maximum number of capabilities in the index. When the index is full, room is made by evicting a capability of the provider with the most
+    /// capabilities.
+    /// </summary>
     public const int MaxCapabilities = 1 << 17;
 
     /// <summary>The maximum number of hits that one ranker returns.</summary>
@@ -89,8 +92,8 @@ internal sealed partial class CapabilityIndex
     public int Count => _numbers.Count;
 
     /// <summary>
-    /// Adds SQL triggers that update the full-text index whenever a capability row is inserted or deleted. The triggers are for code that changes rows without
-    /// calling <see cref="Put"/> or <see cref="Remove"/>.
+    /// Adds SQL triggers that update the full-text index whenever a capability row is inserted or deleted. The triggers are needed when code changes rows
+    /// directly, without calling <see cref="Put"/> or <see cref="Remove"/>.
     /// </summary>
     public static void RegisterFullTextTriggers(SqliteConnection file)
     {
@@ -226,7 +229,7 @@ internal sealed partial class CapabilityIndex
     /// <summary>Returns whether a capability is in the index.</summary>
     public bool Contains(string id) => _numbers.ContainsKey(id);
 
-    /// <summary>Loads a capability with its texts, or returns null if it is not in the index.</summary>
+    /// <summary>Loads a capability, including its description and tags, or returns null if it is not indexed.</summary>
     public Capability? Find(string id)
     {
         if (!_numbers.TryGetValue(id, out var number))

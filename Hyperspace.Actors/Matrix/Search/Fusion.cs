@@ -11,10 +11,10 @@ namespace Hyperspace.Actors.Matrix.Search;
 internal readonly record struct Mixture(double Learned, double Embedded);
 
 /// <summary>
-/// Chooses how much weight each ranking method gets in a search, by measuring the accuracy of several candidate weightings (mixtures). Whenever a capability
-/// succeeds or fails, each mixture earns points (credit) according to how it would have ranked that capability beforehand. Fixed weights would work less well.
-/// Equal weights make too little use of past outcomes: on the ToolE benchmark with 5,000 outcomes, they lower nDCG@10 from 0.85 to 0.63. Always favoring past
-/// outcomes makes searches worse while there are still few outcomes. This type is immutable.
+/// Chooses how much weight each ranking method gets in a search, by measuring the accuracy of several candidate weightings. Whenever a capability succeeds or
+/// fails, each candidate earns points according to how well its ranking would have predicted that outcome. Fixed weights would work less well. Equal weights
+/// make too little use of past outcomes. On the ToolE benchmark with 5,000 outcomes, they lower the ranking quality (nDCG@10) from 0.85 to 0.63. Always
+/// favoring past outcomes makes searches worse while there are still few outcomes. This type is immutable.
 /// </summary>
 internal sealed record Fusion
 {
@@ -28,8 +28,8 @@ internal sealed record Fusion
     public const int MixturesWithoutEmbedder = 6;
 
     /// <summary>
-    /// The head start, in accuracy points, that the default ranking weights get over the other candidates. Another set of weights is selected only after it has
-    /// earned enough points to overtake the default.
+    /// The initial accuracy score of the default weights for search ranking, which gives them a head start. Another set of weights is selected only after its
+    /// own accuracy score has overtaken that of the default.
     /// </summary>
     private const long InitialCredit = 20000;
 
@@ -52,16 +52,16 @@ internal sealed record Fusion
 
     private Fusion(ImmutableArray<long> credits, int trials) => (Credits, Trials) = (credits, trials);
 
-    /// <summary>The points that each candidate set of weights has earned by ranking search results accurately.</summary>
+    /// <summary>The points that each candidate set of ranking weights has earned. A set earns points when it ranks results accurately.</summary>
     public ImmutableArray<long> Credits { get; }
 
     /// <summary>
-    /// The number of outcomes evaluated since the accuracy points of all candidate weightings were last halved. The points are halved periodically, so that
-    /// recent outcomes have more influence.
+    /// The number of outcomes evaluated since the accuracy points were last halved. Each candidate set of ranking weights earns such points by ranking well.
+    /// The points are halved periodically, so that recent outcomes have more influence.
     /// </summary>
     public int Trials { get; }
 
-    /// <summary>Returns the set of ranking weights that has earned the most points for accuracy. On a tie, the set that is listed first wins.</summary>
+    /// <summary>Returns the set of weights that has ranked search results most accurately so far. On a tie, the set that is listed first wins.</summary>
     public Mixture GetBestMixture(bool withEmbedder)
     {
         var best = withEmbedder ? MixturesWithoutEmbedder : 0;
@@ -74,8 +74,8 @@ internal sealed record Fusion
     }
 
     /// <summary>
-    /// Returns the state after one success or failure has been evaluated. Each candidate set of weights earns points according to how it ranked the capability
-    /// concerned.
+    /// Returns the state after a search result turned out to be a success or a failure. Each candidate set of ranking weights earns points for ranking a
+    /// success high, or for not ranking a failure first.
     /// </summary>
     /// <param name="ranks">
     /// The 1-based rank that each mixture gave the capability, or 0 if it was not ranked. Mixtures that were not evaluated are omitted from the end.
@@ -98,7 +98,9 @@ internal sealed record Fusion
         return new Fusion(credits.MoveToImmutable(), halved ? 0 : Trials + 1);
     }
 
-    /// <summary>Restores the stored accuracy points of each candidate set of ranking weights. Returns the initial state if the values are invalid.</summary>
+    /// <summary>
+    /// Restores the saved accuracy scores of the candidate weightings for search ranking. Returns the initial state if the saved values are invalid.
+    /// </summary>
     public static Fusion Restore(IReadOnlyList<long> credits, int trials) =>
         credits.Count == Mixtures.Length && credits.All(c => c >= 0) && trials is >= 0 and < DecayInterval ? new Fusion([.. credits], trials) : Initial;
 }

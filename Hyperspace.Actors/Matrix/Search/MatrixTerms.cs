@@ -130,7 +130,7 @@ internal static class MatrixTerms
         }
     }
 
-    /// <summary>Returns the term for a word that is already normalized.</summary>
+    /// <summary>Returns the hash that represents an already normalized word.</summary>
     public static uint Hash(string word) => Fnv1a.Hash(word);
 
     // A minimal English stemmer, sufficient to match a plural or participle in a query to the word in a description.

@@ -16,8 +16,8 @@ internal readonly record struct Scored(string Capability, double Score);
 internal sealed class OutcomeRanker
 {
     /// <summary>
-    /// The maximum number of other peers' reported outcomes that get full weight in one capability's ranking. The cap applies to each of those peers
-    /// individually and also to all of them combined. This prevents a few identities from gaining influence by sending thousands of reports.
+    /// The maximum number of successes and failures reported by other peers that get full weight when one capability is ranked. The cap applies to each
+    /// reporting peer, and also to all of them combined. This prevents a few identities from gaining influence by sending thousands of reports.
     /// </summary>
     public const int MaxFullWeightOutcomes = 64;
 
@@ -30,8 +30,8 @@ internal sealed class OutcomeRanker
     private const double LengthSmoothing = 24;
 
     /// <summary>
-    /// The number of fictitious, unrelated queries that are assumed when computing how rare a word is. Without them, if all real queries were about one topic,
-    /// that topic's words would get almost no weight.
+    /// The number of imaginary, unrelated queries that are added to the real ones when computing how rare a word is. Without this padding, the words of a topic
+    /// would get almost no weight if all real queries were about that topic.
     /// </summary>
     private const double UnrelatedPseudoCount = 32;
 
@@ -83,9 +83,9 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Returns the capabilities that were used for similar queries, best first, with ties broken by id. Each capability has one vector for successes and one
-    /// for failures. Each component of a vector is the square root of the count for one query word. The score combines the query's cosine similarity to these
-    /// two vectors. Scores are at most 1, and are negative if failures outweigh successes.
+    /// Returns the capabilities that were used for similar queries, best first, with ties broken by id. Each capability has two word vectors: one for the
+    /// queries where it succeeded, and one for those where it failed. The vectors hold the square root of each word's count. The score combines the query's
+    /// cosine similarity to these two vectors. Scores are at most 1, and are negative if failures outweigh successes.
     /// </summary>
     public IReadOnlyList<Scored> Rank(ReadOnlySpan<uint> terms)
     {
@@ -121,7 +121,8 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Returns how rare a query word is, as its squared inverse document frequency. The query of each recorded success or failure counts as one document.
+    /// Returns how rare a query word is, measured as its squared inverse document frequency. Every recorded success or failure has a query, and each such query
+    /// counts as one document.
     /// </summary>
     public double Rarity(uint term)
     {
@@ -144,8 +145,8 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Rescales how much an author's queries count when computing how rare each word is. The scale changes when the author's number of outcomes doubles or
-    /// halves. Does nothing while the author is being removed.
+    /// Rescales the weight of an author's queries in the statistics that measure how rare each word is. The weight changes only when the author's number of
+    /// reported outcomes doubles or halves. Does nothing while the author is being removed.
     /// </summary>
     private void UpdateShift(string author, AuthorWeight authorWeight, string excludedCapability)
     {
@@ -254,8 +255,8 @@ internal sealed class OutcomeRanker
         public ulong Outcomes { get; set; }
 
         /// <summary>
-        /// The number of times that the weight of this author's queries is halved when computing how rare each word is. This keeps an author with many outcomes
-        /// from dominating.
+        /// How many times this author's weight is halved when computing how rare each query word is. The halving keeps an author that reports many outcomes
+        /// from dominating the result.
         /// </summary>
         public int UpdateShift { get; set; }
     }
@@ -270,12 +271,14 @@ internal sealed class OutcomeRanker
         public string Capability { get; } = capability;
 
         /// <summary>
-        /// The Euclidean length of the capability's success vector. Each component of that vector is the square root of the success count for one query word.
+        /// The Euclidean length of the capability's success vector. The vector has one component per query word: the square root of the number of successes for
+        /// that word.
         /// </summary>
         public double GoodLength => Math.Sqrt(GetEffectiveCount(_all.Good, _localTotals.Good));
 
         /// <summary>
-        /// The Euclidean length of the capability's failure vector. Each component of that vector is the square root of the failure count for one query word.
+        /// The Euclidean length of the capability's failure vector. The vector has one component per query word: the square root of the number of failures for
+        /// that word.
         /// </summary>
         public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
 

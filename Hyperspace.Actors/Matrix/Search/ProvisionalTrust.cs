@@ -5,7 +5,7 @@ internal static class ProvisionalTrust
 {
     /// <summary>
     /// Returns a function that gives each author a weight from 0 to 1. An author that has earned trust gets a weight based on that trust. All other authors
-    /// together get the default weight of one unknown author, split equally among them. Creating many new identities therefore adds no influence.
+    /// share the default weight of a single unknown author equally. Creating many new identities therefore adds no influence.
     /// </summary>
     /// <param name="authors">All authors.</param>
     /// <param name="weightOf">Returns an author's local weight, whether provisional or earned.</param>

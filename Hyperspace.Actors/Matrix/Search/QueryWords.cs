@@ -24,8 +24,8 @@ internal sealed class QueryWords(string query)
     public int Count => _words.Length;
 
     /// <summary>
-    /// Returns a match score for each query word. The score ranges from 0 if the word does not occur in the capability's texts to 0.9 if it occurs in the name
-    /// or a tag.
+    /// Returns a score for how well each query word matches a capability, such as a tool. A word that does not occur scores 0. A word that occurs in the name
+    /// or a tag gets the highest score, 0.9.
     /// </summary>
     public double[] Match(string name, IEnumerable<string> tags, string description)
     {

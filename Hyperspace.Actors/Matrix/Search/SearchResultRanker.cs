@@ -2,7 +2,7 @@ using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>The score that each ranker gave one capability.</summary>
+/// <summary>The score from each ranking method for one search result.</summary>
 /// <param name="Capability">The capability id.</param>
 /// <param name="Lexical">The BM25 score, normalized to 1 for the best hit.</param>
 /// <param name="Similar">The character n-gram score, normalized to 1 for the best hit.</param>
@@ -85,8 +85,8 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         ];
 
     /// <summary>
-    /// Returns a capability's 1-based position in the search results under each candidate set of ranking weights. The position is 0 if the capability would not
-    /// appear in the results. The positions are passed to <see cref="Fusion.With"/>.
+    /// Returns the positions that a capability would have in the search results, one for each candidate set of ranking weights. Positions start at 1, and 0
+    /// means that the capability would not appear in the results. The positions are passed to <see cref="Fusion.With"/>.
     /// </summary>
     public static IReadOnlyList<int> GetRanks(IReadOnlyList<RankerScores> candidates, string capability, bool withEmbedder)
     {

@@ -13,14 +13,16 @@ internal static class MatrixSync
     /// <summary>The maximum number of authors in one request.</summary>
     public const int MaxAuthorsPerRequest = 512;
 
-    /// <summary>The maximum number of envelope keys that one reply can list, and the maximum number of envelopes that one request can ask for.</summary>
+    /// <summary>
+    /// The maximum number of signed envelopes that one sync reply can list. The same limit applies to the number of envelopes that one request can ask for.
+    /// </summary>
     public const int MaxKeys = 16384;
 
     private const int MaxReplyBytes = 384 * 1024;
 
     /// <summary>
-    /// Creates the sync requests that send a neighbor the hash of each author's signed envelopes. The authors are split across as many requests as needed.
-    /// Returns at least one request.
+    /// Creates the requests that start a sync with a neighbor. They list one hash per author, computed from that author's signed records. The authors are split
+    /// across as many requests as needed. Returns at least one request.
     /// </summary>
     public static IReadOnlyList<MatrixSyncRequest> CreateRequests(MatrixProofs proofs)
     {

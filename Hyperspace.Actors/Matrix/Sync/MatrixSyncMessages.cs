@@ -10,7 +10,7 @@ internal static class MatrixSyncMessages
     /// <summary>A message that requests one hash per author, computed from that author's stored envelopes. The reply is <see cref="Digests"/>.</summary>
     public sealed record GetDigests;
 
-    /// <summary>A reply with a hash of each author's stored envelopes, packaged as sync requests for a neighbor.</summary>
+    /// <summary>A reply that contains the sync requests to send to a neighbor. The requests list a hash of each author's stored records.</summary>
     public sealed record Digests(IReadOnlyList<MatrixSyncRequest> Requests);
 
     /// <summary>

@@ -75,7 +75,7 @@ internal sealed class PlacementRing
     /// </summary>
     public IReadOnlyList<PeerId> PreferenceList(int vnode) => _preferenceLists[vnode];
 
-    /// <summary>Returns whether a peer is one of a vnode's replicas.</summary>
+    /// <summary>Returns whether a peer is a replica of a storage partition.</summary>
     public bool IsReplica(PeerId peer, int vnode) => Array.IndexOf(_preferenceLists[vnode], peer) is >= 0 and < MemoryLimits.ReplicationFactor;
 
     private static PeerId[] PreferenceList(int vnode, (PeerId Peer, ulong[] Weights)[][] ranges)

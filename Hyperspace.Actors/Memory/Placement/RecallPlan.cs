@@ -13,9 +13,9 @@ namespace Hyperspace.Actors.Memory.Placement;
 internal sealed record ReplicaQuery(PeerId Peer, IReadOnlyList<int> Vnodes, IReadOnlyList<int> Uncounted, IReadOnlyList<ulong> Searched);
 
 /// <summary>
-/// Plans which peers a search queries, so that each partition (vnode) of the distributed memory is read from two replicas. Any two are enough, because a note's
-/// write is acknowledged only when two of the three replicas have it. When one of the two replicas is local, the remote replica skips the partitions for which
-/// both have identical content. When a query fails, another replica is queried instead. This type does no I/O.
+/// Plans which peers a search queries, so that each partition (vnode) of the distributed memory is read from two replicas. Any two are enough, because a write
+/// is acknowledged only when two of the three replicas have the note. If this peer is one of the two replicas, the other one skips any partition whose content
+/// is identical on both. When a query fails, another replica is queried instead. This type does no I/O.
 /// </summary>
 /// <param name="placement">The current replica placement.</param>
 internal sealed class RecallPlan(ReplicaPlacement placement)
@@ -123,7 +123,7 @@ internal sealed class RecallPlan(ReplicaPlacement placement)
 
     /// <summary>
     /// Returns the replicas to query for a partition (vnode). The candidates are the first three responsive peers in the partition's ranked list of hosts,
-    /// because new notes are written to them. Of these, the peers that announced the most records are chosen, because a peer that has just joined may lack
+    /// because new notes are written to those peers. Of these, only the ones that announced the most records are returned, because a newly joined peer may lack
     /// records. Peers further down the list are considered only if the first three have no records.
     /// </summary>
     private List<PeerId> GetEligibleReplicas(int vnode, HashSet<PeerId> excluded)

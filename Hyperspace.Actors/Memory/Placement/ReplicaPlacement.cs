@@ -11,8 +11,8 @@ internal sealed record ReplicaPlacement(PeerId LocalPeerId, PlacementRing Ring, 
     private IReadOnlyList<ReplicaQuery>? _initialQueries;
 
     /// <summary>
-    /// Returns the first round of queries of a <see cref="RecallPlan"/>, which specify the partitions to search on each peer. This round is the same for every
-    /// search, so it is computed once and cached.
+    /// Returns the first round of queries for a <see cref="RecallPlan"/>. Each query names a peer and the partitions to search on that peer. The first round is
+    /// the same for every search, so it is computed once and cached.
     /// </summary>
     public IReadOnlyList<ReplicaQuery> GetInitialQueries(Func<IReadOnlyList<ReplicaQuery>> create) => _initialQueries ??= create();
 }

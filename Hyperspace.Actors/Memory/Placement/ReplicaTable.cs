@@ -19,7 +19,7 @@ internal readonly record struct VnodeContent(int Count, ulong Fingerprint);
 internal sealed record ReplicaPeer(PeerId Peer, string? Range, HybridTime Announced, DateTimeOffset LastSeen, ImmutableDictionary<int, VnodeContent> Vnodes)
 {
     /// <summary>
-    /// The network prefix that the peer actually connects from, if it differs from the prefix that the peer announced. Null if no mismatch is known.
+    /// The IP address prefix that the remote peer actually connects from, if it differs from the prefix that the peer announced. Null if no mismatch is known.
     /// </summary>
     public string? VerifiedRange { get; init; }
 

@@ -3,16 +3,16 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Decides which of the volunteering peers are allowed to host partitions (vnodes) of the distributed memory. This type is immutable.</summary>
+/// <summary>Decides which of the peers that offer storage may host partitions (vnodes) of the distributed memory. This type is immutable.</summary>
 /// <param name="RequiresUptime">Whether only proven peers host vnodes, which is the case when there are enough of them.</param>
 /// <param name="Proven">The peers that have high uptime and an acceptable reputation.</param>
 /// <param name="Excluded">The peers that are excluded for low reputation.</param>
 internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<PeerId> Proven, ImmutableHashSet<PeerId> Excluded)
 {
     /// <summary>
-    /// The number of peers with proven high uptime that is needed before only such peers may host partitions (vnodes) of the distributed memory. With 30 peers,
-    /// each hosts a tenth of all partitions. If three of those peers fail simultaneously, the chance of losing data is one in six. With fewer peers, both the
-    /// load and the risk grow quickly.
+    /// The number of reliable peers (peers with proven high uptime) that must exist before hosting is restricted to them. Until then, any peer may host
+    /// partitions (vnodes) of the distributed memory. With 30 hosts, each holds a tenth of all partitions. If three of them fail simultaneously, the chance of
+    /// losing data is one in six. With fewer hosts, both the load and the risk grow quickly.
     /// </summary>
     public const int MinProvenPeers = 30;
 

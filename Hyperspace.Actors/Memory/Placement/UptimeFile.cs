@@ -7,8 +7,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>
-/// A file in the data directory that stores the observed uptime of the peers that host replicas. Without this file, those peers would have to prove their
-/// uptime again after every local restart.
+/// A file in the data directory that stores the observed uptime of the peers that host replicas. Without this file, each restart would discard those
+/// observations, and uptime would have to be measured from scratch.
 /// </summary>
 /// <param name="dataDirectory">The data directory.</param>
 internal sealed class UptimeFile(string dataDirectory)

@@ -28,7 +28,7 @@ internal readonly record struct Uptime(TimeSpan Observed, TimeSpan Online)
     }
 
     /// <summary>
-    /// Returns whether the peer has been observed for long enough and has high uptime. The uptime threshold is lower for a peer that has already qualified.
+    /// Returns whether the peer has been observed for long enough and has high uptime. A peer that passed this check before needs less uptime to pass it again.
     /// This keeps partitions of the distributed memory from moving back and forth between peers.
     /// </summary>
     public bool IsProven(bool wasProven) => Observed >= Probation && Availability >= (wasProven ? MinAvailabilityToRemain : MinAvailabilityToQualify);
@@ -55,8 +55,8 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
     public Uptime Get(PeerId peer) => Peers.GetValueOrDefault(peer);
 
     /// <summary>
-    /// Records that the local peer started or woke from sleep. The time that it was away counts as downtime for the local peer only. Tracking of other peers'
-    /// uptime resumes after a delay, which gives them time to announce themselves.
+    /// Records that the local peer started or woke from sleep. The time that it was away counts as its own downtime, not as downtime of other peers. Tracking
+    /// of other peers' uptime resumes after a delay, which gives them time to announce themselves.
     /// </summary>
     public Uptimes Resume(PeerId self, DateTimeOffset now, TimeSpan maxAbsence)
     {
@@ -64,7 +64,7 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
         return new Uptimes(Peers.SetItem(self, Get(self).Advance(downtime, isPresent: false)), now + maxAbsence);
     }
 
-    /// <summary>Adds the time elapsed since the last call to every peer's uptime.</summary>
+    /// <summary>Updates every peer's uptime for the period since this method was last called.</summary>
     /// <param name="self">The id of this peer, which counts as online.</param>
     /// <param name="onlinePeers">The other peers that are online.</param>
     /// <param name="now">The current time.</param>

@@ -40,7 +40,7 @@ internal static class NoteId
     private const int VnodeDigits = 3;
     private const int Length = VnodeDigits + 64;
 
-    /// <summary>Formats the note id for an envelope on a vnode.</summary>
+    /// <summary>Builds a note id from a partition number and an envelope id.</summary>
     public static string Format(int vnode, string envelopeId) => vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
 
     /// <summary>Splits a note id into the note's storage partition (vnode) and the id of its signed envelope. Returns null if the note id is invalid.</summary>

@@ -12,13 +12,15 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="Removed">The notes that the record deleted.</param>
 internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Removed)
 {
-    /// <summary>The result when adding a record changes nothing. Either the record already exists, or a deletion of that record was received first.</summary>
+    /// <summary>
+    /// The result for an added record that changes nothing. Either the record already exists, or a deletion of that record was received first.
+    /// </summary>
     public static MemorySetAddResult None { get; } = new(false, []);
 }
 
 /// <summary>
-/// A set of memory records. It contains every received record except deleted notes. The result is the same regardless of the order in which records arrive, and
-/// does not depend on clocks. Notes that this peer can read are added to a full-text index. Only searches are thread-safe.
+/// A set of memory records. It contains every received record except deleted notes. Its contents do not depend on clocks or on the order in which records
+/// arrive. Notes that this peer can read are added to a full-text index. Only searches are thread-safe.
 /// </summary>
 /// <param name="words">Splits notes into search terms.</param>
 /// <param name="read">Returns a note's content, or null if the note is encrypted for another peer.</param>

@@ -65,7 +65,8 @@ internal sealed class NoteEncryption : IDisposable
     }
 
     /// <summary>
-    /// Returns the scope under which a session's private notes are stored together. The scope reveals the session only to someone who has the encryption key.
+    /// Returns the scope (a grouping key) under which a session's private notes are stored. Without the encryption key, the scope does not reveal which session
+    /// it belongs to.
     /// </summary>
     public MemoryScope GetScope(string author, SessionId session) =>
         new(author, Convert.ToHexStringLower(HMACSHA256.HashData(_secret.Bytes, Encoding.UTF8.GetBytes("scope\n" + session.Value)), 0, MemoryScope.KeyBytes));

@@ -63,7 +63,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         _writeLoop = Task.Run(WriteAllAsync);
     }
 
-    /// <summary>The tables that are copied to PostgreSQL if the peer uses it. These are all tables of this store.</summary>
+    /// <summary>The tables that are copied to PostgreSQL if the peer uses PostgreSQL. Every table of this store is copied.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["records", "grants"]);
 
     /// <inheritdoc/>
@@ -249,8 +249,8 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies changes left by an older version of Hyperspace, which saved copies of the whole SQLite file. That version acknowledged these changes after
-    /// saving its last copy, so the file lacks them.
+    /// Applies changes that an older version of Hyperspace left behind. That version saved periodic copies of the whole SQLite file. These changes were
+    /// acknowledged after the last copy was saved, so they are missing from the file.
     /// </summary>
     private void Replay(IReadOnlyList<byte[]> late)
     {

@@ -103,8 +103,8 @@ internal sealed partial class MemoryIndex
     }
 
     /// <summary>
-    /// Adds one query term's contribution to the scores. Returns how many notes and how many sessions contain the term. These two counts leave out the
-    /// partitions (vnodes) that another peer counts for the same search.
+    /// Adds one query term's contribution to the scores. Returns how many notes and how many sessions contain the term. To avoid double counting, these numbers
+    /// exclude the partitions (vnodes) that another peer counts for the same search.
     /// </summary>
     private (int Notes, int Scopes) AddTerm(List<ArraySegment<ulong>> postings, int term, QueriedVnodes vnodes)
     {
@@ -144,8 +144,8 @@ internal sealed partial class MemoryIndex
     }
 
     /// <summary>
-    /// Adds the occurrences of a term in one note to the scores of that note, the adjacent notes and the note's session. Returns how many of these notes and
-    /// sessions had no earlier match for the term.
+    /// Records that a search term occurs in one note. This raises the scores of the note, its adjacent notes and its session. Returns how many of those notes
+    /// and sessions matched the term for the first time.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private (int Notes, int Scopes) AddPosting(ulong posting, int term, Span<Entry> entries)
@@ -203,7 +203,8 @@ internal sealed partial class MemoryIndex
     }
 
     /// <summary>
-    /// Builds the search candidates. Each includes the data that the caller needs to rescore the note with the combined term statistics of all peers.
+    /// Builds the candidate results of a note search. Each candidate includes the data needed to score the note again, using the combined term statistics of
+    /// all peers.
     /// </summary>
     private List<Candidate> CreateCandidates(IEnumerable<int> numbers, List<ArraySegment<ulong>>[] postings)
     {
@@ -233,7 +234,7 @@ internal sealed partial class MemoryIndex
         return candidates;
     }
 
-    /// <summary>Returns how often a term occurs in a note. Occurrences in nearby notes are included with a weight.</summary>
+    /// <summary>Returns how often a term occurs in a note, plus a weighted count of its occurrences in nearby notes.</summary>
     private float GetFrequency(List<ArraySegment<ulong>> postings, int number)
     {
         var entry = _entries[number];

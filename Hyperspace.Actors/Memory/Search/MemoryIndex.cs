@@ -82,7 +82,7 @@ internal sealed partial class MemoryIndex
         }
     }
 
-    /// <summary>Removes a note if it is present. Its words then no longer count toward the scores of adjacent notes.</summary>
+    /// <summary>Removes a note if it is present. The note's words then no longer affect the search scores of the notes before and after it.</summary>
     public void Remove(string id)
     {
         lock (_gate)
@@ -262,8 +262,8 @@ internal sealed partial class MemoryIndex
         public int Number { get; set; }
 
         /// <summary>
-        /// The numbers that identify the session's notes within the index. They are ordered by each note's sequence number and then by its id. The id breaks
-        /// ties, because an author that lost its stored data can reuse a sequence number.
+        /// The internal numbers that the index assigned to the session's notes. The entries are ordered by each note's position in the session (its sequence
+        /// number), and then by note id. The id breaks ties, because an author that lost its stored data can reuse a sequence number.
         /// </summary>
         public SortedList<(ulong Seq, string Id), int> Numbers { get; } = new(SequenceComparer);
 

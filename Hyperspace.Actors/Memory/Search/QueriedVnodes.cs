@@ -21,7 +21,7 @@ internal sealed class QueriedVnodes
         }
     }
 
-    /// <summary>The set in which every vnode is searched and counted.</summary>
+    /// <summary>The set that covers every storage partition (vnode) of the memory.</summary>
     public static QueriedVnodes All { get; } = new(Enumerable.Range(0, MemoryLimits.VnodeCount), []);
 
     /// <summary>Returns whether a vnode is searched.</summary>

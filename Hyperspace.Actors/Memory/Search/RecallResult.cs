@@ -87,21 +87,21 @@ internal sealed record Candidate(string Id, float[] Frequencies, int Length, flo
 /// <param name="Candidates">The top candidates according to the index's own counts.</param>
 internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes, IReadOnlyList<Candidate> Candidates)
 {
-    /// <summary>The score multiplier for a note that is a question. The multiplier is below 1 because a search looks for answers.</summary>
+    /// <summary>The factor applied to the search score of a note whose text is a question. The factor is below 1 because a search looks for answers.</summary>
     public const double QuestionWeight = 0.8;
 
     // The weight of the scope's score, which is added to each note in the scope.
     private const double ScopeWeight = 0.4;
 
     /// <summary>
-    /// Combines a note's own score with the score of its whole session. Pass the note's score as a fraction of the best note score, and the session's score as
-    /// a fraction of the best session score.
+    /// Combines a note's own search score with the score of the session that the note belongs to. Both scores must be normalized, so that the best note and the
+    /// best session each score 1.
     /// </summary>
     public static double CombineScores(double item, double scope, bool isQuestion) => (item + (ScopeWeight * scope)) * (isQuestion ? QuestionWeight : 1);
 
     /// <summary>
-    /// Returns the lowest score that a note needs in order to reach the given total once its session's score is added. Assumes that the session has the best
-    /// possible score.
+    /// Returns the lowest score that a note needs to reach the given total. A note's total is its own score plus its session's score, which is assumed here to
+    /// be the highest possible.
     /// </summary>
     public static double GetMinItemScore(double score) => score - ScopeWeight;
 
@@ -122,9 +122,9 @@ internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes,
         );
 
     /// <summary>
-    /// Returns the top candidates, best first. The best candidate's score is the fraction of the query terms that it contains. A term that occurs only in an
-    /// adjacent note counts partially. The scores of the other candidates are scaled relative to the best one. A score of 1 means that every term matched, and
-    /// a low top score means that no note matches well.
+    /// Returns the notes that best match the query, best first. The best note's score is the fraction of the query terms that it contains. A term counts
+    /// partially if it occurs only in the previous or next note. The scores of the other notes are scaled relative to the best one. A score of 1 means that
+    /// every term matched, and a low top score means that no note matches well.
     /// </summary>
     public IReadOnlyList<(Candidate Candidate, double Score)> Rank(int limit)
     {

@@ -17,8 +17,8 @@ internal static class RecallWire
         };
 
     /// <summary>
-    /// Converts a search candidate to the message that is sent to another peer. The message includes the signed note only if the caller passes the note's
-    /// envelope.
+    /// Converts a note that matched a search to the message that is sent to another peer. The message includes the signed note itself only if the caller passes
+    /// the note's envelope.
     /// </summary>
     public static MemoryCandidate Write(Candidate candidate, SignedEnvelope? envelope) =>
         new()
@@ -33,7 +33,7 @@ internal static class RecallWire
             Asks = candidate.IsQuestion,
         };
 
-    /// <summary>Parses a peer's document counts. Returns null if they are inconsistent.</summary>
+    /// <summary>Parses the document counts in a peer's search reply. Returns null if they are inconsistent.</summary>
     public static DocumentCounts? Read(MemoryCounts? counts, int terms) =>
         counts is not null && counts.WithTerm.Count == terms && counts.WithTerm.All(count => count <= counts.Count)
             ? new DocumentCounts(counts.Count, (long)Math.Min(counts.Length, long.MaxValue / 1024), [.. counts.WithTerm.Select(count => (long)count)])

@@ -84,7 +84,7 @@ internal sealed class TermPostings
         _buffer.AddRange(buffered);
     }
 
-    /// <summary>Returns the postings of a term as non-empty segments, ordered by item.</summary>
+    /// <summary>Returns the index entries (postings) of a term as non-empty segments, ordered by item number.</summary>
     public List<ArraySegment<ulong>> GetPostings(uint term)
     {
         var (found, first) = (new List<ArraySegment<ulong>>(_segments.Count + 1), (ulong)term << 32);

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
-/// <summary>Enforces the storage quota and routes records to their shards.</summary>
+/// <summary>The part of the actor that enforces storage quotas and routes records to shards.</summary>
 internal sealed partial class ReplicaHostActor
 {
     private void RegisterShardHandlers()

@@ -187,8 +187,8 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Asks another replica for the records that this peer should store but lacks. Does nothing while the set of hosting peers is changing. The reason is that
-    /// a peer that has just joined knows only one other peer, and would conclude that it must store everything.
+    /// Asks another replica for the records that this peer should store but lacks. Does nothing while the set of hosting peers is changing. Otherwise, a peer
+    /// that has just joined and knows only one other peer would conclude that it must store everything.
     /// </summary>
     private void PullFrom(ReplicaPeer replica)
     {

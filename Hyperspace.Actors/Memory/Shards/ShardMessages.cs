@@ -23,7 +23,7 @@ internal static class ShardMessages
     /// </summary>
     public sealed record FindMissing(int Vnode, MemoryMissingRequest Request);
 
-    /// <summary>Instructs a shard to fetch its missing records from another replica.</summary>
+    /// <summary>A message that tells a shard to fetch its missing records from another replica.</summary>
     public sealed record Pull(PeerId Peer);
 
     /// <summary>A message that tells a shard to delete its records, because other peers now host them and have a complete copy.</summary>

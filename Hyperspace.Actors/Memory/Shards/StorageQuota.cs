@@ -38,8 +38,8 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
     }
 
     /// <summary>
-    /// Checks records against the quotas. Returns the refusal, or null if the records fit. This peer's own records are exempt, because they are already on its
-    /// disk.
+    /// Checks whether records fit within their authors' storage quotas. Returns a refusal, or null if they fit. This peer's own records are exempt, because
+    /// they are already on its disk.
     /// </summary>
     /// <param name="records">The records to store.</param>
     /// <param name="isReplicaPeer">Returns whether an author hosts replicas itself.</param>

@@ -23,7 +23,7 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
     /// </summary>
     public ImmutableDictionary<int, VnodeContent> Contents { get; private set; } = ImmutableDictionary<int, VnodeContent>.Empty;
 
-    /// <summary>Updates a vnode's content after it is loaded from disk or changed.</summary>
+    /// <summary>Updates the summary of a storage partition (vnode) after it is loaded or changed.</summary>
     public void Set(int vnode, VnodeContent content, bool hasChanged, DateTimeOffset now)
     {
         Contents = content.Count == 0 ? Contents.Remove(vnode) : Contents.SetItem(vnode, content);
@@ -34,8 +34,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
     }
 
     /// <summary>
-    /// Returns the vnodes (storage partitions) on this peer whose content differs from what another replica announced. A vnode that is receiving writes is
-    /// returned only occasionally. The copies of such a vnode always differ, and most of the missing notes will arrive without a fetch.
+    /// Returns the vnodes (storage partitions) on this peer whose content differs from what another replica announced. A vnode that is currently being written
+    /// to is returned only occasionally. Its copies always differ while writes are in transit, and most of the missing notes will arrive without being fetched.
     /// </summary>
     public IReadOnlyList<int> GetVnodesToFetch(ReplicaPeer other, PlacementRing ring, DateTimeOffset now) =>
         [
@@ -46,9 +46,9 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         ];
 
     /// <summary>
-    /// Returns the vnodes (storage partitions) that this peer can delete. A vnode qualifies if all peers assigned to host it have the same content as this
-    /// peer. This peer must also be neither an assigned host nor a fallback host. A fallback host keeps the vnode to avoid fetching it again whenever an
-    /// assigned host goes offline.
+    /// Returns the storage partitions (vnodes) that this peer can delete. A partition qualifies if every peer assigned to host it has the same content as this
+    /// peer. Partitions for which this peer is an assigned host or a fallback host are always kept. Otherwise, a fallback host would have to fetch the
+    /// partition again whenever an assigned host went offline.
     /// </summary>
     public IReadOnlyList<(int Vnode, VnodeContent Content)> GetVnodesToDrop(PlacementRing ring, ReplicaTable table) =>
         [
@@ -65,8 +65,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         ];
 
     /// <summary>
-    /// Returns whether a vnode (a storage partition) should be synchronized with its replicas. This includes vnodes that this peer hosts only temporarily,
-    /// because they would otherwise miss deletions.
+    /// Returns whether a vnode (a storage partition) should be synchronized with its replicas. Even a vnode that this peer hosts only temporarily is
+    /// synchronized, because it would otherwise keep records that were deleted elsewhere.
     /// </summary>
     private bool ShouldSync(int vnode, PlacementRing ring) => ring.IsReplica(self, vnode) || Contents.ContainsKey(vnode);
 }

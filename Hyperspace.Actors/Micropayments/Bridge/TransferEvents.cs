@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Bridge;
 
-/// <summary>A persisted event of a cross-chain channel transfer.</summary>
+/// <summary>A journal event about moving a payment channel to another chain.</summary>
 internal interface ITransferEvent
 {
     /// <summary>The ID of the channel that is being transferred.</summary>

@@ -88,7 +88,7 @@ internal sealed record TransferState
 
     /// <summary>
     /// Checks whether the transfer's current step is done, based on the state of this peer's channels with the payee. Returns the event that records the
-    /// progress, or null if the step still has to be requested.
+    /// progress, or null if the step is not done yet.
     /// </summary>
     /// <param name="transfer">The transfer to evaluate.</param>
     /// <param name="channels">All channels with the transfer's channel key, including closed channels, with the current channel last.</param>

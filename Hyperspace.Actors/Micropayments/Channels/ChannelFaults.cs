@@ -5,13 +5,13 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The fault injection points at which tests crash a process during payment channel operations. Each point is covered by a test.</summary>
 internal static class ChannelFaults
 {
-    /// <summary>The fault point after the payee has accepted a channel and before the payer persists the acceptance.</summary>
+    /// <summary>The fault injection point after the payee has accepted a channel and before the payer persists the acceptance.</summary>
     public const string PayerOpenAnswered = "payer.open-answered";
 
     /// <summary>The fault point after the payer has funded the escrow, if the channel uses one, and before the payer contacts the payee.</summary>
     public const string PayerFunded = "payer.funded";
 
-    /// <summary>The fault point after the payer learns whether a voucher was accepted and before it persists that outcome.</summary>
+    /// <summary>The test crash point after the payer learns whether a voucher was accepted but before it persists that outcome.</summary>
     public const string PayerReporting = "payer.reporting";
 
     /// <summary>The fault point after the payee has responded to a top-up and before the payer persists the response.</summary>
@@ -23,7 +23,7 @@ internal static class ChannelFaults
     /// <summary>The fault point after the payee has verified a voucher and before the payee persists the voucher.</summary>
     public const string PayeeAccepting = "payee.accepting";
 
-    /// <summary>The fault point after a paid tool has run and before its result is reported.</summary>
+    /// <summary>The fault injection point after a paid tool has run and before its result is reported.</summary>
     public const string PayeeServed = "payee.served";
 
     // These points are hit right after an event is persisted, before any reply or notification is sent.
@@ -54,7 +54,7 @@ internal static class ChannelFaults
     /// <summary>Crashes the process if a test has enabled the specified fault point.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 
-    /// <summary>Crashes the process if a test has enabled the fault point for the specified event. Call this method after the event is persisted.</summary>
+    /// <summary>Crashes the process if a test has requested a crash after the specified event. Call this method after the event is persisted.</summary>
     public static void HitAfter(object evt)
     {
         if (FaultPoints.IsArmed && PointsAfterEvent.TryGetValue(evt.GetType(), out var point))

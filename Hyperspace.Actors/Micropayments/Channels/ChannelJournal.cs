@@ -79,7 +79,7 @@ internal static class ChannelJournal
                 m => new(m.Counterparty, new Amount(m.AmountMicro, Currency.Parse(m.Currency)), m.Received, NullIfEmpty(m.Reference), NullIfEmpty(m.Memo))
             );
 
-    /// <summary>Returns null for an empty string, because protobuf represents a missing string as empty.</summary>
+    /// <summary>Converts an empty string to null, because protobuf represents a missing string as empty.</summary>
     public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 }
 

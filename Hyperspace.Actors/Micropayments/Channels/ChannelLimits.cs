@@ -10,8 +10,8 @@ internal static class ChannelLimits
     public const int MaxChannels = 10_000;
 
     /// <summary>
-    /// The maximum number of open channels per payer. A payer normally needs one per currency. It needs more for a short time, while channels that have used up
-    /// their deposit are closing.
+    /// The maximum number of open channels per payer. A payer normally needs one per currency. It briefly needs more when a channel's deposit is used up,
+    /// because the old channel takes time to close.
     /// </summary>
     public const int MaxChannelsPerPayer = 16;
 
@@ -33,8 +33,8 @@ internal static class ChannelLimits
     public const int MaxVoidedPerVoucher = 1000;
 
     /// <summary>
-    /// The maximum number of refunds that a payer can get within <see cref="RefundWindow"/>. A refund counts toward this limit only if the payer has been
-    /// refunded more in total than it has paid for successful calls.
+    /// The maximum number of extra refunds that a payer can get within <see cref="RefundWindow"/>. A refund is extra if the payer's total refunds exceed the
+    /// total that it has paid for successful calls. Other refunds do not count toward this limit.
     /// </summary>
     public const int RefundsPerWindow = 20;
 
@@ -42,13 +42,14 @@ internal static class ChannelLimits
     public static readonly TimeSpan RefundWindow = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// The maximum number of pending refunds, per payee, for which the payer's channel actor polls the payee. This polling continues after a restart. Beyond
-    /// the limit, a refund is polled for only by the session that paid for the call.
+    /// The maximum number of pending refunds that the payer's channel actor tracks for one payee. The actor polls the payee for these refunds, even after a
+    /// restart. Any further refund is tracked only by the session that paid for the call.
     /// </summary>
     public const int MaxAwaitedRefunds = 256;
 
     /// <summary>
-    /// The maximum number of recently paid calls whose status the payer checks after a restart. These calls may still have been running when the payer stopped.
+    /// The maximum number of recently paid calls that the payer asks the payee about after a restart. The payer asks because these calls may still have been
+    /// running when it stopped.
     /// </summary>
     public const int MaxLastPaid = 16;
 

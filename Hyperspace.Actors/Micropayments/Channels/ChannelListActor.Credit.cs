@@ -84,8 +84,8 @@ internal sealed partial class ChannelListActor
     }
 
     /// <summary>
-    /// Returns how much this peer owes a counterparty, in micro-units. A counterparty that pays this peer can also be its payee. The debt is the total that
-    /// this peer has paid the counterparty on credit.
+    /// Returns how much this peer owes a counterparty, in micro-units. Two peers can pay each other in both directions. The amount owed is the total of this
+    /// peer's payments to the counterparty that were made on credit, without an escrow.
     /// </summary>
     private async Task<ulong> GetAmountOwedAsync(ChannelListState state, string payer, Currency currency)
     {
@@ -99,7 +99,8 @@ internal sealed partial class ChannelListActor
     }
 
     /// <summary>
-    /// A message with the amount that this peer owes a counterparty. It also carries the pending request to accept an incoming channel from that counterparty.
+    /// A message with the amount that this peer owes a counterparty. The amount was loaded to decide whether to accept a payment channel from that
+    /// counterparty, so the message also carries that request.
     /// </summary>
     private sealed record AmountOwedLoaded(ChannelListCommands.AdmitPayee Admit, ulong Micro);
 }

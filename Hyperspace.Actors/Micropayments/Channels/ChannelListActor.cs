@@ -11,8 +11,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Tracks all of this peer's payment channels. The actor is the only entity in its shard region. It needs no snapshots, because its journal grows with the
-/// number of channels, which is limited to <see cref="ChannelLimits.MaxChannels"/>.
+/// Tracks all of this peer's payment channels. The actor is the only entity in its shard region. It needs no snapshots, because the size of its journal depends
+/// on the number of channels. That number is limited to <see cref="ChannelLimits.MaxChannels"/>.
 /// </summary>
 internal sealed partial class ChannelListActor : JournaledActor
 {

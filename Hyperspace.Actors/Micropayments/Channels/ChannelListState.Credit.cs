@@ -14,7 +14,8 @@ internal sealed partial record ChannelListState
     private ImmutableDictionary<(string Peer, Currency Currency), ulong> Limits { get; init; } = ImmutableDictionary<(string, Currency), ulong>.Empty;
 
     /// <summary>
-    /// The net amount that each counterparty has paid this peer outside payment channels. This peer's own such payments to the counterparty are subtracted.
+    /// The net amount that each counterparty has paid this peer outside payment channels. Payments in the opposite direction, from this peer to the
+    /// counterparty, are subtracted.
     /// </summary>
     private ImmutableDictionary<(string Peer, Currency Currency), long> Settled { get; init; } = ImmutableDictionary<(string, Currency), long>.Empty;
 
@@ -22,8 +23,8 @@ internal sealed partial record ChannelListState
         ImmutableDictionary<(string, string), ChannelListEvents.ExternalPaymentRecorded>.Empty;
 
     /// <summary>
-    /// Returns a payer's credit limit and net debt. The full deposits of the payer's open channels count as debt. The remaining credit is available for new
-    /// deposits.
+    /// Returns a payer's credit limit and net debt. The debt includes the full deposit of each of the payer's open channels. The payer can use the remaining
+    /// credit for new deposits.
     /// </summary>
     /// <param name="payer">The payer's peer ID.</param>
     /// <param name="currency">The currency of the credit.</param>
@@ -39,7 +40,7 @@ internal sealed partial record ChannelListState
     public IEnumerable<ChannelId> GetOpenChannels(string payer) =>
         Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);
 
-    /// <summary>Returns all current and past channels over which a payer pays this peer in the specified currency. Open channels come first.</summary>
+    /// <summary>Returns all current and past payment channels from one payer to this peer in the specified currency. Open channels come first.</summary>
     public IEnumerable<ChannelId> GetChannels(string payer, Currency currency) =>
         Payees
             .Where(known => known.Value.Payer == payer && known.Value.Credit.Currency == currency)

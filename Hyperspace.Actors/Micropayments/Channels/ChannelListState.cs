@@ -16,7 +16,9 @@ internal static class ChannelListEvents
     /// </summary>
     public sealed record PayeeAdmitted(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
 
-    /// <summary>An incoming channel was closed. The amount still owed, in micro-units, continues to count against the payer's credit.</summary>
+    /// <summary>
+    /// An incoming payment channel was closed. Any amount that the payer still owes (in micro-units) continues to count toward its credit limit.
+    /// </summary>
     public sealed record PayeeReleased(ChannelId ChannelId, ulong OwedMicro);
 
     /// <summary>A counterparty's credit limit was set. A null limit restores this peer's default limit.</summary>
@@ -51,8 +53,8 @@ internal sealed partial record ChannelListState
     public IEnumerable<ChannelId> PayeeIds => Payees.Keys;
 
     /// <summary>
-    /// Decides whether to add an outgoing channel to the channel list. Returns either the event to persist or a refusal, or neither if the channel is already
-    /// in the list.
+    /// Decides whether to add an outgoing channel to the channel list. Returns either the event to persist or a refusal. Returns neither if the channel is
+    /// already in the list.
     /// </summary>
     public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AddPayer list) =>
         list switch
@@ -66,8 +68,8 @@ internal sealed partial record ChannelListState
         };
 
     /// <summary>
-    /// Decides whether to accept an incoming channel, or a higher deposit for an existing one. Deposits that are not held in an escrow are made on credit, so
-    /// their total cannot exceed the payer's credit limit. Returns either the event to persist or a refusal, or neither if nothing changes.
+    /// Decides whether to accept an incoming channel, or a higher deposit for an existing one. A deposit that is not held in an escrow counts against the
+    /// payer's credit limit, which must not be exceeded. Returns either the event to persist or a refusal. Both are null if nothing changes.
     /// </summary>
     /// <param name="admit">The channel to admit.</param>
     /// <param name="defaultLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>

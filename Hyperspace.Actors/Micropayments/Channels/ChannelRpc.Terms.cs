@@ -44,8 +44,8 @@ internal sealed partial class ChannelRpc
     }
 
     /// <summary>
-    /// Adds the payer's channels and the status of its requests to the reply, because the payer's journal may lack this information. The requests are resolved
-    /// first, so that the reported channel balances include the cost of those requests.
+    /// Adds a payer's channels to the reply, along with the status of the calls that the payer asked about. The payer's own journal may lack this information.
+    /// The status of the calls is determined first, so that the reported channel balances include their cost.
     /// </summary>
     private async Task AddChannelsAsync(
         ChannelTermsReply reply,

@@ -120,8 +120,8 @@ internal sealed partial class ChannelRpc(
     }
 
     /// <summary>
-    /// Refunds a paid call that was interrupted when this peer's process stopped. The payer has asked for the call's status, which it does only if it received
-    /// no result. The call is therefore treated as failed.
+    /// Refunds a paid call that was interrupted when this peer's process stopped. This happens when the payer asks for the call's status. A payer asks only if
+    /// it received no result, so the call is treated as failed.
     /// </summary>
     private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {

@@ -102,8 +102,8 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Applies an event immediately, persists it with the next batch, and then runs <paramref name="then"/>. If the event is null, the callback runs when all
-    /// earlier events are persisted.
+    /// Applies an event immediately and persists it with the next batch. Then runs the <paramref name="then"/> callback. If the event is null, the callback
+    /// runs when all earlier events are persisted.
     /// </summary>
     protected void Commit(object? evt, Action then, Action<object> failed)
     {

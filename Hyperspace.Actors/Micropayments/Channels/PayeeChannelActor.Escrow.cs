@@ -139,8 +139,8 @@ internal sealed partial class PayeeChannelActor
             : State.Decide((PayeeChannelCommands.OpenOnChain)command, FindTerms((PayeeChannelCommands.OpenOnChain)command)!, escrow);
 
     /// <summary>
-    /// Asks the channel list actor to reserve part of the payer's credit, and then executes the command. That actor makes the decision because it tracks all of
-    /// the payer's channels.
+    /// Asks the channel list actor to reserve part of the payer's credit, and then executes the command. The channel list actor decides whether enough credit
+    /// is left, because it tracks all of the payer's channels.
     /// </summary>
     private void Admit(object command, PayerId payer, ulong creditMicro, EscrowChannel? escrow)
     {
@@ -218,7 +218,9 @@ internal sealed partial class PayeeChannelActor
         }
     }
 
-    /// <summary>A message with the outcome of the transaction that closes the channel. If the refusal is null, the transaction is final.</summary>
+    /// <summary>
+    /// A message with the outcome of the transaction that closes the channel. A null refusal means that the transaction succeeded and is final.
+    /// </summary>
     private sealed record CloseTransactionEnded(Refusal? Refusal);
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
@@ -226,6 +228,6 @@ internal sealed partial class PayeeChannelActor
     /// <summary>A message with the channel's state as read from the escrow, together with the command that is waiting for it.</summary>
     private sealed record EscrowRead(object Command, EscrowChannel? Escrow);
 
-    /// <summary>A message indicating that the channel list actor has approved a command to open or top up the channel.</summary>
+    /// <summary>A message that reports that a request to open or top up the channel was approved by the actor that tracks all channels.</summary>
     private sealed record Admitted(object Command, EscrowChannel? Escrow);
 }

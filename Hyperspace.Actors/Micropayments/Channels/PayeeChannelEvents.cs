@@ -64,8 +64,8 @@ internal static class PayeeChannelEvents
     public sealed record ToppedUp(ulong DepositMicro);
 
     /// <summary>
-    /// The channel's state was read from the escrow. The state consists of the deposit, the settled amount, and the time at which the payer asked to close the
-    /// channel. The time is in Unix seconds, or 0 if the payer has not asked.
+    /// An event that records a channel's state as read from the escrow contract. It holds the deposit, the settled amount, and the time at which the payer
+    /// asked to close the channel. The time is in Unix seconds, or 0 if the payer has not asked.
     /// </summary>
     public sealed record EscrowObserved(ulong DepositMicro, ulong SettledMicro, ulong CloseRequestedAt);
 

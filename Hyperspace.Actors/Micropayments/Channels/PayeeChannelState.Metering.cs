@@ -60,7 +60,7 @@ internal sealed partial record PayeeChannelState
     }
 
     /// <summary>
-    /// Returns the reply for a stream that is paused until the payer's balance is high enough to continue. Returns null if the stream must keep waiting.
+    /// Decides whether a stream that was paused for lack of funds can continue. Returns an approval or a refusal, or null if the stream must keep waiting.
     /// </summary>
     public object? Decide(MeteringCommands.AwaitBalance wait)
     {
@@ -74,7 +74,7 @@ internal sealed partial record PayeeChannelState
             : RefuseIfClosed(null)?.Reply;
     }
 
-    /// <summary>Returns the reply for a stream that timed out while waiting for the payer to increase its balance.</summary>
+    /// <summary>Returns the reply for a stream that timed out while waiting for the payer to add funds to the channel's balance.</summary>
     public object GetTimeoutReply(MeteringCommands.AwaitBalance wait) =>
         RefuseVoucher(
             null,

@@ -40,6 +40,6 @@ internal sealed partial record PayeeChannelState
             );
     }
 
-    /// <summary>Returns whether the payer has paid at least as much for successful calls as it has been refunded, including the specified refund.</summary>
+    /// <summary>Returns whether the payer's total refunds, including the given refund, are no more than it has paid for successful calls.</summary>
     public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
 }

@@ -207,7 +207,7 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// Sends the final voucher to the payee. If the payee reports more spending or more refunds than the payer recorded, retries once with the corrected
+    /// Sends the final voucher to the payee. If the payee's records show more spending or more refunds than the payer's records, retries once with a corrected
     /// amount. The payer agrees to a higher amount only if it has already signed a voucher for that much.
     /// </summary>
     private async Task<CloseReplied> CallCloseAsync(string payee, EarlierChannel channel)

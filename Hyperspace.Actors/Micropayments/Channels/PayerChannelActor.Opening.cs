@@ -227,7 +227,7 @@ internal sealed partial class PayerChannelActor
 
     private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit) : IOpeningResult;
 
-    /// <summary>A message with the payee's answer about how much credit this peer has with it. The amount is null if the payee did not report one.</summary>
+    /// <summary>A message that reports how much credit the payee extends to this peer. The amount is null if the payee did not report one.</summary>
     private sealed record CreditReceived(PeerCredit? Credit) : IOpeningResult;
 
     private sealed record Opened : IOpeningResult;

@@ -264,8 +264,8 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// Reports a refund to the session that paid for the call, so that the session does not have to wait for its next poll. Does nothing if a caller is already
-    /// waiting for the outcome of that call.
+    /// Reports a refund to the session that paid for a tool call, so that the session does not have to wait for its next poll. Does nothing if a request for
+    /// that call's outcome is already waiting for a reply.
     /// </summary>
     private void NotifySession(PayerChannelEvents.Refunded refunded)
     {
@@ -336,8 +336,7 @@ internal sealed partial class PayerChannelActor
     private PaymentStatus UnknownStatus(string requestId) => new(requestId, PaymentOutcome.Unknown, ToAmount(0));
 
     /// <summary>
-    /// A message with the payee's report on whether a request was paid. It also holds the total that the payee has refunded on the channel used for that
-    /// request.
+    /// A message with the payee's answer about whether a request was paid. The message also includes the total refunded on that request's payment channel.
     /// </summary>
     // Polling a permanently unreachable payee must not prevent passivation.
     private sealed record RequestStatus(string RequestId, ChannelStanding? PayeeStanding, SessionId? SessionId, ulong? RefundsMicro = null)

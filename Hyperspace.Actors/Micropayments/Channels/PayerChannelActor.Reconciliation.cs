@@ -224,8 +224,8 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// A message with the channels that the payee reported, which the payer checks its own records against. The payee's reply is null if the request for the
-    /// channels failed.
+    /// A message that carries the payee's list of channels, so that the payer can compare the list with its own records. The reply in the message is null if
+    /// the list could not be fetched.
     /// </summary>
     private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, string? Failure) : INotInfluenceReceiveTimeout;
 }

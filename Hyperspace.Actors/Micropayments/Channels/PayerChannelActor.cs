@@ -11,8 +11,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// Manages one outgoing payment channel. The actor opens the channel with the payee, and queues payments while too many vouchers are unconfirmed. Each decision
-/// of <see cref="PayerChannelState"/> is persisted before the actor signs or replies. The actor asks the payee whether a voucher was accepted in three cases:
-/// after a restart, when the outcome is reported as <see cref="PaymentOutcome.Unknown"/>, and when no outcome is reported in time.
+/// of <see cref="PayerChannelState"/> is persisted before the actor signs or replies. After a restart, the actor asks the payee whether the unconfirmed
+/// vouchers were accepted. It also asks if a voucher's outcome is reported as <see cref="PaymentOutcome.Unknown"/> or is not reported in time.
 /// </summary>
 internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelState>
 {

@@ -80,7 +80,7 @@ internal static class PayerChannelEvents
     /// <summary>The channel was closed. The payee received the settled amount, and the rest of the deposit was refunded.</summary>
     public sealed record Closed(ulong SettledMicro, ulong RefundedMicro);
 
-    /// <summary>A channel that had been replaced by a newer channel was closed. See <see cref="Closed"/>.</summary>
+    /// <summary>An earlier channel, already replaced by a newer one, was closed. See also the <see cref="Closed"/> event.</summary>
     public sealed record EarlierClosed(ChannelId ChannelId, ulong SettledMicro, ulong RefundedMicro);
 }
 
@@ -123,8 +123,8 @@ internal sealed record EarlierChannel(
     public ulong CallRefundsMicro { get; init; }
 
     /// <summary>
-    /// How much of this peer's credit with the payee the channel uses. This is the deposit while the channel is open, and the settled amount after it is
-    /// closed. It is zero if an escrow holds the deposit.
+    /// The amount that this channel takes up of the credit that the payee grants this peer. The amount is the deposit while the channel is open, and the
+    /// settled amount after it is closed. It is zero if an escrow holds the deposit.
     /// </summary>
     public ulong CreditMicro =>
         Funded ? 0
@@ -139,8 +139,8 @@ internal sealed record EarlierChannel(
     }
 
     /// <summary>
-    /// Returns whether the payee reports this channel as closed with a valid settled amount. To be valid, that amount must exceed neither the deposit nor the
-    /// amount of the payer's highest voucher.
+    /// Returns whether the payee reports this channel as closed with a valid settled amount. The amount is valid if it is covered by both the deposit and the
+    /// payer's highest voucher.
     /// </summary>
     public bool IsValidClose(ChannelStanding standing) =>
         standing is { Known: true, Closed: true }
@@ -161,11 +161,12 @@ internal abstract record PayDecision
     /// <summary>The decision to wait until the outcome of a pending voucher is known, because no more vouchers can be issued now.</summary>
     public sealed record Wait : PayDecision;
 
-    /// <summary>The decision to open the channel first, using the terms that were already proposed.</summary>
+    /// <summary>The decision to open the payment channel before paying, using the terms that were already proposed.</summary>
     public sealed record Open : PayDecision;
 
     /// <summary>
-    /// The decision to ask the payee how much credit this peer has left. This is needed when there is no channel or the deposit does not cover the price.
+    /// The decision to ask the payee how much credit this peer has left. The answer is needed when no channel exists yet, or when the channel's deposit does
+    /// not cover the price.
     /// </summary>
     public sealed record QueryCredit : PayDecision;
 

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Explicit opening, top-ups and closing.</content>
 internal sealed partial record PayerChannelState
 {
-    /// <summary>Validates the payee's terms and returns either the event that proposes a channel or a refusal.</summary>
+    /// <summary>Validates the payee's terms for a new channel. Returns a refusal, or the event that proposes the channel.</summary>
     public (PayerChannelEvents.Proposed? Event, Refusal? Refusal) Decide(
         PayerChannelCommands.Open open,
         PaymentTerms terms,
@@ -94,7 +94,7 @@ internal sealed partial record PayerChannelState
         };
 
     /// <summary>
-    /// Decides whether to start closing the channel. Returns either the event to persist or a refusal, or neither if the channel is already closing.
+    /// Decides whether to start closing the channel. Returns the event to persist or a refusal. Both are null if the channel is already closing.
     /// </summary>
     public (PayerChannelEvents.ClosingBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.Close close) =>
         IsOpenChannel(close.ChannelId)
@@ -110,8 +110,9 @@ internal sealed partial record PayerChannelState
             : (null, NotOpen);
 
     /// <summary>
-    /// Returns the amount of the voucher that closes the channel. Normally this is the amount that the payer recorded as paid, minus any refunds that only the
-    /// payee has recorded. The payee can require a higher amount, but only up to the highest voucher that the payer has already signed.
+    /// Returns the amount of the voucher that closes the channel. Normally this is the total paid according to the payer's records. Any refunds that the payee
+    /// reports and the payer missed are subtracted. The payee can require a higher amount, but only up to the highest voucher that the payer has already
+    /// signed.
     /// </summary>
     public ulong GetFinalMicro(ulong requiredMicro, ulong callRefundsMicro = 0) => CurrentChannel.GetFinalMicro(requiredMicro, callRefundsMicro);
 
@@ -124,7 +125,8 @@ internal sealed partial record PayerChannelState
         EarlierChannels.Where((used, index) => IsReplaced(index) && ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == channelId).FirstOrDefault();
 
     /// <summary>
-    /// Returns the event that marks a replaced channel as closed. Returns null unless the payee reports the channel as closed with a valid settled amount.
+    /// Returns the event that marks an earlier channel as closed, after a new channel has replaced it. Returns null unless the payee reports the earlier
+    /// channel as closed with a valid settled amount.
     /// </summary>
     public static PayerChannelEvents.EarlierClosed? DecideClosed(EarlierChannel replaced, ChannelStanding standing) =>
         replaced.IsValidClose(standing)
@@ -136,7 +138,8 @@ internal sealed partial record PayerChannelState
             : null;
 
     /// <summary>
-    /// Returns the event that marks the current channel as closed. Returns null unless the payee reports the channel as closed with a valid amount.
+    /// Returns the event that marks the current channel as closed. Returns null if the payee does not report the channel as closed, or reports an invalid
+    /// settled amount.
     /// </summary>
     public PayerChannelEvents.Closed? DecideClosed(ChannelStanding standing) =>
         Terms is not null && CurrentChannel.IsValidClose(standing)

@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record PayerChannelState
 {
     /// <summary>
-    /// Creates the event that proposes a new channel, which uses credit instead of an escrow. The channel has the payee's terms, the specified deposit, and a
-    /// salt derived from 32 random bytes.
+    /// Creates the event that proposes a new payment channel, backed by credit instead of an escrow. The channel uses the payee's terms and the given deposit.
+    /// Its salt is derived from 32 random bytes.
     /// </summary>
     public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
         Propose(pay.ChannelKey, pay.Terms, payer, random, depositMicro, funded: false);
@@ -101,7 +101,7 @@ internal sealed partial record PayerChannelState
 
     /// <summary>
     /// Decides how to fund a payment after the payee has reported the available credit. The options are to increase the current channel's deposit or to propose
-    /// a new channel. Returns either the event to persist or a refusal, or neither if a top-up is already in progress.
+    /// a new channel. Returns either the event to persist or a refusal. Returns neither if the deposit is already being increased.
     /// </summary>
     /// <param name="pay">The payment to cover.</param>
     /// <param name="reportedCredit">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
@@ -177,7 +177,7 @@ internal sealed partial record PayerChannelState
 
     /// <summary>
     /// Returns the event that records a pending voucher's outcome, based on the payee's report. Returns null if the request has no pending voucher. The payee
-    /// may report the request as unpaid, yet report a total that is higher than all other payments together. The difference is then recorded as paid, up to the
+    /// may call the request unpaid, yet claim a higher total than the channel's other payments can explain. The excess is then recorded as paid, up to the
     /// amount that the payer signed. This ensures that sessions never record less spending than this peer owes.
     /// </summary>
     public PayerChannelEvents.Resolved? Resolve(string requestId, ChannelStanding standing)
@@ -256,9 +256,9 @@ internal sealed partial record PayerChannelState
             : null;
 
     /// <summary>
-    /// Estimates how much credit this peer has left with the payee, using only local records. An open channel without an escrow uses credit equal to its full
-    /// deposit. A closed one uses only its settled amount. The estimate ignores what the payee owes this peer, because only the payee can compute the net
-    /// amount.
+    /// Estimates how much credit this peer has left with the payee, using only local records. Only channels without an escrow use credit. An open channel uses
+    /// its full deposit, and a closed channel uses only its settled amount. The estimate ignores what the payee owes this peer, because only the payee can
+    /// compute the net amount.
     /// </summary>
     private ulong EstimateAvailableCredit(PaymentTerms terms)
     {
@@ -312,7 +312,7 @@ internal sealed partial record PayerChannelState
     private static PayDecision RepeatIfSamePrice(PayerChannelCommands.Pay pay, ulong priceMicro, ulong cumulativeMicro) =>
         pay.Price.MicroUnits == priceMicro ? new PayDecision.Repeat(priceMicro, cumulativeMicro) : new PayDecision.Refuse(PriceMismatch(pay.RequestId));
 
-    /// <summary>Returns the refusal for a payment that reuses a request ID with a different price.</summary>
+    /// <summary>Returns the refusal for a payment whose request ID was already used with a different price.</summary>
     public static Refusal PriceMismatch(string requestId) =>
         new(ErrorCodes.Conflict, $"Request {requestId} already has a voucher for a different price. Use a new request ID for a new payment.");
 

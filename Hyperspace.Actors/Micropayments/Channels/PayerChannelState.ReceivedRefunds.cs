@@ -71,7 +71,9 @@ internal sealed partial record PayerChannelState
     public bool IsCurrentChannel(ChannelStanding? standing) =>
         standing is { Known: true } && Terms is not null && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(Terms));
 
-    /// <summary>Returns the terms of the channel that paid for a request, or the current channel's terms if the request is unknown.</summary>
+    /// <summary>
+    /// Returns the terms of the payment channel through which a request was paid. For an unknown request, returns the current channel's terms.
+    /// </summary>
     public ChannelTerms? GetTerms(string requestId) => Requests.TryGet(requestId, out var paid) ? GetTerms(paid) : Terms;
 
     private ChannelTerms? GetTerms(PayerRequest paid) => paid.ChannelIndex < EarlierChannels.Count ? EarlierChannels[paid.ChannelIndex].Terms : Terms;

@@ -34,7 +34,7 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Returns whether a channel that the payee reports must be verified on chain. Verification is required if the channel is missing from the journal. It is
+    /// Returns whether the payee's report about a channel must be verified on chain. Verification is required if the channel is missing from the journal. It is
     /// also required if an escrow holds the deposit and the report differs from the journal.
     /// </summary>
     public bool RequiresEscrowCheck(ProvenChannel reported) =>
@@ -68,7 +68,7 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Returns the events that are missing from the payer's journal, according to the evidence that the payee provided. These can be channel openings, top-ups,
+    /// Compares the payer's journal with the payee's evidence, and returns the events that the journal is missing. These can be channel openings, top-ups,
     /// closings, payments and refunds. Returns null if nothing is missing. Also returns null while a voucher is unconfirmed, because that payment could be
     /// mistaken for a missing one.
     /// </summary>
@@ -98,10 +98,10 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Recovers payments that are missing from the journal, and records them as a single payment. This method is needed for payees that run an older version of
-    /// Hyperspace, which reports a channel's state only after a payment. As proof, the payee must show a voucher that this peer signed and that is higher than
-    /// any voucher in the journal. Returns null without such proof. Also returns null while another request is pending, because its payment could be mistaken
-    /// for a missing one. In that case, recovery happens when the status of the last pending request arrives.
+    /// Recovers payments that are missing from the journal, and records them as a single payment. This is needed for payees that run an older version of
+    /// Hyperspace, because they report a channel's state only after a payment. As proof, the payee must show a voucher signed by this peer for a higher amount
+    /// than any voucher in the journal. Returns null without such proof. Also returns null while another request is pending, because that request's payment
+    /// could be mistaken for a missing one. In that case, recovery happens when the status of the last pending request arrives.
     /// </summary>
     /// <param name="standing">The channel status that the payee reported.</param>
     /// <param name="requestId">The ID of the request that was queried.</param>
@@ -125,7 +125,7 @@ internal sealed partial record PayerChannelState
             : null;
     }
 
-    /// <summary>Returns whether the channel that the payee reports is one of the earlier channels, which are no longer used for payments.</summary>
+    /// <summary>Returns whether a channel reported by the payee is an old channel that this peer no longer uses for payments.</summary>
     public bool IsEarlier(ProvenChannel reported) =>
         EarlierChannels.Exists(used => reported.Standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(used.Terms)));
 
@@ -199,7 +199,10 @@ internal sealed partial record PayerChannelState
         return state;
     }
 
-    /// <summary>Returns whether a channel that the payee reports connects the two specified wallets and has terms that this peer could have proposed.</summary>
+    /// <summary>
+    /// Checks a channel that the payee reported. Returns true if the channel connects the two specified wallets and has terms that this peer could have
+    /// proposed.
+    /// </summary>
     private bool IsValidChannelBetween(ProvenChannel channel, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> payee) =>
         channel is { Terms: { } terms, Standing: { Known: true } standing }
         && ChannelIds.AreWellFormed(terms)
@@ -214,8 +217,8 @@ internal sealed partial record PayerChannelState
         && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(terms));
 
     /// <summary>
-    /// Returns whether a channel that the payee reports should be added to the journal. The channel must have been created for this payee and currency. A
-    /// closed channel also requires proof of payment, because a payee could otherwise fill the journal with invented channels.
+    /// Returns whether a channel that the payee reports should be added to the payer's journal. The channel must have been created for this payee and currency.
+    /// A closed channel is added only with proof of payment, because a payee could otherwise fill the journal with invented channels.
     /// </summary>
     private bool IsMissing(ProvenChannel channel) =>
         ChannelIds.IsSaltForKey(ChannelKey, channel.Terms)
@@ -232,8 +235,8 @@ internal sealed partial record PayerChannelState
         && VoucherVerifier.IsSigned(terms, highest);
 
     /// <summary>
-    /// Returns the events for the current channel's payments and refunds that are missing from the journal. The payer's and payee's totals are compared before
-    /// refunds are deducted, because the two may have recorded different refunds.
+    /// Returns events for the payments and refunds that the payee reports for the current channel but that the journal lacks. The payer's and payee's totals
+    /// are compared without deducting refunds, because the two sides may have recorded different refunds.
     /// </summary>
     private IEnumerable<object> GetMissingPayments(ChannelStanding standing)
     {

@@ -24,6 +24,6 @@ internal sealed record PayerContext(
     Func<byte[]> NewSalt
 )
 {
-    /// <summary>The channels for which the payer has checked its records against the payee's since this process started.</summary>
+    /// <summary>The channels whose payment records this peer has checked against the payee's records since this process started.</summary>
     public ConcurrentDictionary<ChannelKey, bool> Reconciled { get; } = new();
 }

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// An immutable map of a channel's last <see cref="Capacity"/> requests, keyed by ID. The oldest request is evicted first. Eviction does not allow a request's
-/// voucher to be reused, because the voucher's cumulative amount is lower than the channel's current total.
+/// An immutable map of a channel's most recent requests, keyed by ID. It holds up to <see cref="Capacity"/> requests and evicts the oldest first. The voucher
+/// of an evicted request still cannot be reused, because its cumulative amount is lower than the channel's current total.
 /// </summary>
 internal sealed record RecentRequests<T>
 {
@@ -17,7 +17,8 @@ internal sealed record RecentRequests<T>
     private ImmutableQueue<string> Order { get; init; } = [];
 
     /// <summary>
-    /// The IDs of requests that skip eviction one time. When such a request is due to be evicted, it moves to the end of the eviction queue instead.
+    /// The IDs of the requests that get a second chance before eviction. The first time that such a request is due to be evicted, it moves to the end of the
+    /// queue instead.
     /// </summary>
     private ImmutableHashSet<string> SecondChance { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
@@ -51,7 +52,8 @@ internal sealed record RecentRequests<T>
     }
 
     /// <summary>
-    /// Evicts the oldest request. If that request is marked to skip eviction one time, it instead loses the mark and moves to the end of the eviction queue.
+    /// Evicts the oldest request. A request that is marked for a second chance is skipped once: its mark is cleared, and it moves to the end of the eviction
+    /// queue.
     /// </summary>
     private RecentRequests<T> WithoutOldest()
     {

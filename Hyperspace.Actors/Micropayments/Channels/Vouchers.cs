@@ -32,7 +32,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
 
     private readonly byte[] _separator = new TypedDataDomain(name, "1", chainId, escrow.ToArray()).ComputeSeparator();
 
-    /// <summary>Returns the voucher domain for a channel's terms.</summary>
+    /// <summary>Returns the EIP-712 signing domain for a channel's vouchers.</summary>
     public static VoucherDomain FromTerms(ChannelTerms terms)
     {
         var name = GetName((ChannelDomain)terms.Domain);

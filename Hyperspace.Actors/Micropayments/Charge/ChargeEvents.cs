@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>The persisted events of a payer's HTTP charges.</summary>
+/// <summary>The persisted events of one payer's HTTP payments.</summary>
 internal static class ChargeEvents
 {
     /// <summary>A signed payment authorization was accepted, and the request that it pays for can be served.</summary>

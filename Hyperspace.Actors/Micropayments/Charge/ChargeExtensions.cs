@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>Extension methods that add HTTP charges to a peer.</summary>
+/// <summary>Extension methods that let a peer charge for HTTP requests.</summary>
 public static class ChargeExtensions
 {
     private static readonly TimeSpan ActivationTimeout = TimeSpan.FromSeconds(20);

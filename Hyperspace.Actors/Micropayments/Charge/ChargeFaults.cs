@@ -5,25 +5,25 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// <summary>The fault injection points at which tests crash the seller's process during a paid HTTP request. Each point is covered by a test.</summary>
 internal static class ChargeFaults
 {
-    /// <summary>The fault point after a payment authorization is accepted and before the tool that it pays for runs.</summary>
+    /// <summary>The fault injection point after a payment authorization is accepted and before the paid tool runs.</summary>
     public const string Accepted = "charge.accepted";
 
     /// <summary>The fault point after the tool has run and before the result is persisted or returned.</summary>
     public const string Ran = "charge.ran";
 
-    /// <summary>The fault point after a served request is persisted.</summary>
+    /// <summary>The test crash point just after a request is persisted as served.</summary>
     public const string Served = "charge.served";
 
     /// <summary>The fault point after the refund for a failed tool call is persisted.</summary>
     public const string Refunded = "charge.given-back";
 
-    /// <summary>The fault point after a successful settlement is persisted.</summary>
+    /// <summary>The test crash point just after a payment is persisted as settled on chain.</summary>
     public const string Settled = "charge.settled";
 
     /// <summary>The fault point after a failed settlement is persisted.</summary>
     public const string Failed = "charge.failed";
 
-    /// <summary>The fault point after a settlement retry is persisted and before the transaction is submitted.</summary>
+    /// <summary>The test crash point after a settlement retry is persisted but before its transaction is submitted.</summary>
     public const string Retried = "charge.retried";
 
     // These points are hit right after an event is persisted, before any reply or notification is sent.

@@ -11,7 +11,9 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// <summary>Serializes the payments that this peer receives over HTTP, for storage in the payments journal (<c>charge_journal.proto</c>).</summary>
 internal static class ChargeJournal
 {
-    /// <summary>The journal format for the events and snapshots of incoming HTTP payments, and of the list of payers with unsettled payments.</summary>
+    /// <summary>
+    /// The journal format for incoming HTTP payments and for the list of payers with unsettled payments. It covers both events and snapshots.
+    /// </summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<ChargeEvents.Accepted, Journal.ChargeAccepted>("charge-accepted:1", ToMessage, ToRecord)

@@ -23,7 +23,7 @@ internal enum SettlementStatus
     Refunded,
 }
 
-/// <summary>An accepted payment authorization and its progress.</summary>
+/// <summary>An accepted payment authorization and its settlement status.</summary>
 /// <param name="Authorization">The signed authorization.</param>
 /// <param name="Fingerprint">The fingerprint of the request that was paid for.</param>
 /// <param name="IdempotencyKey">The client's idempotency key for the request, if any.</param>
@@ -76,7 +76,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     public ImmutableDictionary<string, ChargePayment> Payments { get; init; } = ImmutableDictionary.Create<string, ChargePayment>(StringComparer.Ordinal);
 
-    /// <summary>The payment IDs, keyed by the idempotency key of their request.</summary>
+    /// <summary>A map from each request's idempotency key to the ID of its payment.</summary>
     public RecentRequests<string> Keys { get; init; } = new();
 
     /// <summary>The IDs of the unsettled payments, which are a small subset of all tracked payments.</summary>
@@ -98,7 +98,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// </summary>
     public ImmutableHashSet<string> InService { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>The payments that this process has submitted to the chain. Once submitted, an authorization is visible to anyone.</summary>
+    /// <summary>The payments that this process has submitted to the chain. Once a payment is submitted, anyone can read its signed authorization.</summary>
     public ImmutableHashSet<string> Submitted { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>The total cost of served calls, in micro-units.</summary>
@@ -108,8 +108,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public ulong RefundedMicro { get; init; }
 
     /// <summary>
-    /// The times of the latest refunds that count toward the refund rate limit, in Unix milliseconds. A refund counts only if the payer has been refunded more
-    /// in total than it has paid for successful calls.
+    /// The times of the latest refunds that count toward the refund rate limit, in Unix milliseconds. A refund counts only if the payer's total refunds exceed
+    /// the total that it has paid for successful calls.
     /// </summary>
     public ImmutableList<long> UncoveredRefundTimes { get; init; } = [];
 
@@ -241,8 +241,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// Returns whether a recorded charge can still be reversed. If this actor answers too late, the payer is told that the call was free, so the charge must be
-    /// reversed. That is possible only until the payment is submitted to the chain.
+    /// Returns whether a recorded charge can still be reversed. If the decision to waive a failed call's charge takes too long, the payer is told that the call
+    /// was free. Any charge must then be reversed, which is possible only until the payment is submitted to the chain.
     /// </summary>
     private bool CanReverseCharge(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Submitted.Contains(failed.PaymentId);
 
@@ -278,8 +278,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
         ];
 
     /// <summary>
-    /// Returns the payments to settle now. If their total reaches the settlement threshold, all payments for served requests are returned. Otherwise, only
-    /// those that are old enough or about to expire are returned.
+    /// Returns the payments to settle now. Only payments for served requests are considered. If their total reaches the settlement threshold, all of them are
+    /// returned. Otherwise, only those that are old enough or about to expire are returned.
     /// </summary>
     public IReadOnlyList<ChargePayment> GetDue(PayOptions options, DateTimeOffset now)
     {
@@ -289,7 +289,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     /// <summary>
     /// Returns the payments that became due for settlement because of the specified events. Unlike <see cref="GetDue"/>, this method may omit payments that
-    /// became due only because time passed. In exchange, it does not have to scan all payments after each sale, as long as the unsettled total is below the
+    /// became due only because time passed. This avoids a scan of all payments after each sale. A full scan still happens once the unsettled total reaches the
     /// settlement threshold.
     /// </summary>
     public IReadOnlyList<ChargePayment> GetDueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
@@ -310,8 +310,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public IEnumerable<ChargePayment> GetSettleable(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
     /// <summary>
-    /// Returns refund events for payments whose requests were interrupted when this peer stopped. The payer may still retry such a request, so the refund is
-    /// delayed until the payment is due for settlement.
+    /// Returns refund events for payments whose requests were interrupted when this peer stopped. The payer may still retry such a request, so a payment is not
+    /// refunded until the time when it would normally be settled.
     /// </summary>
     public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(PayOptions options, DateTimeOffset now) =>
         [

@@ -188,7 +188,7 @@ internal sealed class ChargeVerifier(
             : (charge, problem);
     }
 
-    /// <summary>Verifies an x402 payment (<c>PAYMENT-SIGNATURE</c>) for a route.</summary>
+    /// <summary>Verifies an x402 payment (<c>PAYMENT-SIGNATURE</c>) for a priced URL.</summary>
     public (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyX402(string header, ChargeRoute route)
     {
         if (X402Payment.Read(header) is not { } payment)
@@ -246,7 +246,7 @@ internal sealed class ChargeVerifier(
 
     /// <summary>
     /// Verifies that a payment authorization pays the exact price to this peer and is signed by the payer. The authorization must stay valid long enough to be
-    /// settled, and there is no limit on how late it can expire. If its start time is slightly in the future, it is accepted now and settled later.
+    /// settled. There is no upper limit on its expiry time. An authorization that becomes valid slightly in the future is accepted now and settled later.
     /// </summary>
     private (VerifiedCharge? Charge, PaymentProblem? Problem) Verify(
         SignedTransfer transfer,

@@ -23,14 +23,14 @@ internal sealed record FetchTimeouts
     /// </summary>
     public TimeSpan ExpiryGracePeriod { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>The total time allowed for the chain queries of one periodic check.</summary>
+    /// <summary>The time limit for all the queries in one periodic check of pending payments.</summary>
     public TimeSpan ChainTimeout { get; init; } = TimeSpan.FromSeconds(20);
 }
 
 /// <summary>
-/// A single sharded entity that coordinates this peer's outgoing HTTP requests (fetches) that may require payment. The actor validates events with
-/// <see cref="FetchState"/> and persists them. It runs at most one <see cref="FetchCall"/> per idempotency key. If a server does not report whether it
-/// collected a payment, the actor queries the chain or Stripe.
+/// The actor that coordinates this peer's outgoing HTTP requests (fetches) that may require payment. It is the only entity in its shard region. The actor
+/// validates events with <see cref="FetchState"/> and persists them. It runs at most one <see cref="FetchCall"/> per idempotency key. If a server does not
+/// report whether it collected a payment, the actor queries the chain or Stripe.
 /// </summary>
 internal sealed class FetchActor : JournaledActor, IWithTimers
 {
@@ -356,5 +356,5 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 /// </summary>
 internal sealed record CheckAuthorizations;
 
-/// <summary>The reply that is sent when a check of unresolved authorizations has finished.</summary>
+/// <summary>A message that reports that the check of unresolved payment authorizations has finished.</summary>
 internal sealed record AuthorizationsChecked(Exception? Failure);

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>Pays the price that a server asks for a request.</summary>
+/// <summary>Pays the price that a server charges for an HTTP request.</summary>
 internal sealed partial class FetchCall
 {
     /// <summary>

@@ -56,8 +56,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         );
 
     /// <summary>
-    /// Sends the request and pays if the server requires it. At most one payment authorization is created. The argument is the sequence number to give that
-    /// authorization.
+    /// Sends the request and pays if the server requires it. At most one payment authorization is created, and the argument becomes its sequence number.
     /// </summary>
     public async Task<Reply<FetchResponse>> RunAsync(int number)
     {
@@ -111,7 +110,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
     }
 
-    /// <summary>Resends an authorization that was sent before, without signing a new one.</summary>
+    /// <summary>Resends an earlier payment authorization instead of signing a new one.</summary>
     public Task<Reply<FetchResponse>> ResendAsync(Authorization authorization) => SendPaidAsync(authorization, isResend: true);
 
     private bool HasAuthorization => call.Headers.Keys.Any(h => h.Equals("Authorization", StringComparison.OrdinalIgnoreCase));

@@ -15,7 +15,7 @@ internal interface IFetchEvent
 /// <summary>The persisted events of the HTTP requests that this peer pays for. Each event is persisted before it takes effect.</summary>
 internal static class FetchEvents
 {
-    /// <summary>An authorization was signed. The authorization is sent only after this event is persisted.</summary>
+    /// <summary>A payment authorization was signed. It is sent to the server only after this event is persisted.</summary>
     /// <param name="Key">The call's idempotency key.</param>
     /// <param name="Number">The sequence number of the authorization within the call.</param>
     /// <param name="Fingerprint">The hash of the request, which prevents the key from being reused for a different request.</param>

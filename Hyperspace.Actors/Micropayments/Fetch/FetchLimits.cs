@@ -26,8 +26,8 @@ internal static class FetchLimits
     public const int MaxRetainedCalls = 20_000;
 
     /// <summary>
-    /// The maximum number of sessions for which this peer remembers the last HTTP request that required payment but was not paid. The request is kept with its
-    /// body, so that it can be paid for later. The oldest entries are evicted first.
+    /// The maximum number of sessions for which this peer remembers an unpaid HTTP request. For each session, the last request that required payment but was
+    /// not paid is kept with its body. That request can then be paid for later. The oldest entries are evicted first.
     /// </summary>
     public const int MaxUnpaidSessions = 128;
 }

@@ -9,10 +9,10 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <summary>The outcome of a payment authorization. The numeric values are persisted.</summary>
 internal enum FetchOutcome
 {
-    /// <summary>The authorization was sent or was about to be sent, and its outcome is unknown.</summary>
+    /// <summary>The payment authorization was sent or was about to be sent. It is unknown whether it was paid.</summary>
     Unknown = 0,
 
-    /// <summary>The server rejected the payment authorization, but can still use it to collect the payment.</summary>
+    /// <summary>The server rejected the payment authorization. It stays valid, so the server could still collect the payment.</summary>
     Refused = 1,
 
     /// <summary>The authorization was paid.</summary>
@@ -48,7 +48,7 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
     /// <summary>The time at which the authorization expires.</summary>
     public DateTimeOffset ExpiresAt => DateTimeOffset.FromUnixTimeSeconds((long)Signed.ValidBefore);
 
-    /// <summary>The name of the system that can confirm the outcome ("Stripe" or "the chain"), for use in messages.</summary>
+    /// <summary>The name of the system that can confirm whether the payment was made ("Stripe" or "the chain"), for use in messages.</summary>
     public string OutcomeSource => IsStripe ? "Stripe" : "the chain";
 
     /// <summary>Converts the authorization to the receipt that is returned to callers.</summary>
@@ -67,7 +67,9 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
 /// <summary>The action to take for a fetch.</summary>
 internal abstract record FetchDecision
 {
-    /// <summary>The decision to send a new request. If the server requires payment, an authorization with the specified number is signed.</summary>
+    /// <summary>
+    /// The decision to send a new request. If the server requires payment, a new payment authorization is signed and given the specified sequence number.
+    /// </summary>
     public sealed record SendNew(int Number) : FetchDecision;
 
     /// <summary>The decision to resend an existing authorization without signing a new one.</summary>
@@ -78,8 +80,9 @@ internal abstract record FetchDecision
 }
 
 /// <summary>
-/// The state of this peer's paid HTTP requests: the payment authorizations that were signed for each call. A call gets no new authorization while the outcome
-/// of its previous one is unknown. An amount stays reserved in the session's budget as long as the server can still collect it. This type does no I/O.
+/// The state of this peer's paid HTTP requests. It holds the payment authorizations that were signed for each request. No new authorization is signed for a
+/// request while the outcome of the previous authorization is unknown. An amount stays reserved in the session's budget as long as the server can still collect
+/// it. This type does no I/O.
 /// </summary>
 internal sealed record FetchState
 {
@@ -102,7 +105,7 @@ internal sealed record FetchState
     /// <summary>The unresolved authorizations.</summary>
     public IEnumerable<Authorization> Open => Calls.Values.SelectMany(c => c).Where(a => a.IsOpen);
 
-    /// <summary>Decides whether a fetch sends a new request, resends an earlier authorization, or is rejected.</summary>
+    /// <summary>Decides whether a paid fetch should send a new request, resend an earlier payment authorization, or be rejected.</summary>
     public FetchDecision Decide(string key, string fingerprint, DateTimeOffset now)
     {
         var earlier = Calls.GetValueOrDefault(key, []);
@@ -150,9 +153,10 @@ internal sealed record FetchState
     }
 
     /// <summary>
-    /// Returns whether an event is valid in the current state. A final outcome is recorded only once. An authorization that the server rejected can later only
-    /// be marked as paid or unused. A call can get a new authorization only if all its earlier ones were rejected or unused. The new authorization must also
-    /// have a unique nonce, because some servers issue the same challenge to two calls. Without this check, one transfer would count as payment for both calls.
+    /// Returns whether an event is valid in the current state. The final outcome of a payment authorization is recorded only once. After the server rejects an
+    /// authorization, the only valid changes are to mark it as paid or unused. A call can get a new authorization only if all its earlier ones were rejected or
+    /// unused. The new authorization must also have a unique nonce, because some servers issue the same challenge to two calls. Without this check, one
+    /// transfer would count as payment for both calls.
     /// </summary>
     public bool Accepts(IFetchEvent evt)
     {
@@ -184,7 +188,7 @@ internal sealed record FetchState
     /// <summary>Returns the payment authorization that belongs to a budget reservation, or null if there is none.</summary>
     public Authorization? Find(string key, string reservationId) => Calls.GetValueOrDefault(key)?.Find(a => a.Signed.ReservationId == reservationId);
 
-    /// <summary>Returns a call's authorization with the specified number, or null if there is none.</summary>
+    /// <summary>Returns the payment authorization with the given number for a call, or null if there is none.</summary>
     public Authorization? Find(string key, int number) =>
         Calls.GetValueOrDefault(key) is { } call && number >= 1 && number <= call.Count ? call[number - 1] : null;
 
@@ -235,7 +239,7 @@ internal sealed record FetchState
     private static FetchDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));
 }
 
-/// <summary>A snapshot of the authorizations of paid fetches.</summary>
+/// <summary>A snapshot of the payment authorizations for paid HTTP requests.</summary>
 internal sealed record FetchSnapshot(IReadOnlyList<Authorization> Authorizations)
 {
     /// <summary>Creates a snapshot from a state.</summary>

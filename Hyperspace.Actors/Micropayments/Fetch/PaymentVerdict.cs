@@ -15,7 +15,8 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Reference)
 {
     /// <summary>
-    /// Whether the payment was valid but was refunded because the tool failed. A reported refund is final, even if the request was sent more than once.
+    /// Whether the payment was valid but was refunded because the tool failed. Once the server reports a refund, that outcome is final, even if the request was
+    /// sent more than once.
     /// </summary>
     public bool IsRefunded { get; init; }
 

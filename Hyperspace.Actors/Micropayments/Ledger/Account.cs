@@ -29,12 +29,12 @@ internal readonly record struct Account
     public static Account Expense { get; } = new("expense");
 
     /// <summary>
-    /// The account for money that moves outside payment channels and blockchains. Money received is positive, and money paid is negative. The peer's owner
-    /// records these payments.
+    /// The ledger account for payments that use neither a payment channel nor a blockchain. Money received is positive, and money paid is negative. The peer's
+    /// owner records these payments manually.
     /// </summary>
     public static Account Cash { get; } = new("cash");
 
-    /// <summary>The account for Stripe charges to the owner's card (−).</summary>
+    /// <summary>The account for Stripe card payments (negative balance).</summary>
     public static Account Card { get; } = new("card");
 
     /// <summary>
@@ -44,13 +44,13 @@ internal readonly record struct Account
     public static Account Peer(string counterparty) => Create(PeerPrefix, counterparty);
 
     /// <summary>
-    /// Returns a channel's clearing account, which temporarily holds the amounts that pass through the channel. For an incoming channel, the account holds
-    /// unused prepayments, as a negative balance. For an outgoing channel, the balance is positive. It consists of vouchers that the payee has not yet accepted
-    /// or rejected, and amounts that the payee kept without reporting them.
+    /// Returns a payment channel's clearing account, which temporarily holds the amounts that pass through the channel. For an incoming channel, the account
+    /// holds unused prepayments, as a negative balance. For an outgoing channel, the balance is positive. It includes the vouchers that the payee has not yet
+    /// accepted or rejected. It also includes any money that the payee kept without reporting it.
     /// </summary>
     public static Account Channel(ChannelId id) => Create("channel:", id.Value);
 
-    /// <summary>Returns the account for a session's spending (+).</summary>
+    /// <summary>Returns the debit account that records a session's spending.</summary>
     public static Account Session(SessionId id) => Create("session:", id.Value);
 
     /// <summary>Returns the account for this peer's deposits in an escrow contract. Deposits make the balance positive.</summary>

@@ -32,7 +32,7 @@ internal abstract record Book
     /// <summary>Deserializes a book from JSON.</summary>
     public static Book? Parse(string json) => JsonSerializer.Deserialize<Book>(json, Json);
 
-    /// <summary>Serializes the book to JSON, with IDs and currencies as strings.</summary>
+    /// <summary>Serializes this ledger state to JSON, with IDs and currencies as strings.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json);
 
     private sealed class TextConverter<T>(Func<T, string> format, Func<string, T> parse) : JsonConverter<T>
@@ -101,7 +101,7 @@ internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Cur
     /// <summary>The vouchers that the payee has not yet accepted or rejected, in the order in which they were issued.</summary>
     public ImmutableList<VoucherInFlight> Flying { get; init; } = [];
 
-    /// <summary>The previous channel to the payee. This channel replaces the previous one once it is open.</summary>
+    /// <summary>The previous channel to the same payee, which is replaced once the new channel is open.</summary>
     public PayerBook? Before { get; init; }
 }
 
@@ -109,7 +109,7 @@ internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Cur
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 internal sealed record IntentBook(ulong ChainId) : Book;
 
-/// <summary>The ledger's state for an accepted authorization that is not yet settled on chain.</summary>
+/// <summary>The ledger's state for an accepted payment authorization that is not yet settled on chain.</summary>
 /// <param name="Payer">The payer's ID, in the form <c>eip155:{chainId}:{0x…}</c>.</param>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="Token">The 20-byte token address, in hex.</param>
@@ -118,7 +118,9 @@ internal sealed record IntentBook(ulong ChainId) : Book;
 /// <param name="Tool">The tool that was paid for, or null if unknown.</param>
 internal sealed record ChargeBook(PayerId Payer, ulong ChainId, string Token, Currency Currency, ulong Micro, string? Tool = null) : Book;
 
-/// <summary>The ledger's state for a payment authorization that this peer signed for an HTTP server and whose final outcome is not known yet.</summary>
+/// <summary>
+/// The ledger's state for a payment authorization that this peer signed for an HTTP server. The state is kept until the payment's final outcome is known.
+/// </summary>
 /// <param name="Payee">The payee's ID, in the form <c>eip155:{chainId}:{0x…}</c>.</param>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="Token">The 20-byte token address, in hex.</param>

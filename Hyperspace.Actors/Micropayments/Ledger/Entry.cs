@@ -5,13 +5,13 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <summary>The type of transaction that a line of a ledger entry records. The numeric values are persisted.</summary>
 internal enum LineKind
 {
-    /// <summary>A voucher payment or refund on an incoming channel.</summary>
+    /// <summary>A ledger line for a payment or refund on an incoming channel.</summary>
     Earned = 1,
 
-    /// <summary>A voucher payment or reversal on an outgoing channel.</summary>
+    /// <summary>A voucher payment on an outgoing channel, or that payment's reversal.</summary>
     Paid = 2,
 
-    /// <summary>Money that was paid over a channel was spent on a request.</summary>
+    /// <summary>Funds already paid over a channel were used to cover a request.</summary>
     Spent = 3,
 
     /// <summary>An EIP-3009 authorization that was accepted or issued for one request.</summary>

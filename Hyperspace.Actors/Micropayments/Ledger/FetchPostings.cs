@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// </summary>
 internal static class FetchPostings
 {
-    /// <summary>Returns the ledger changes for a new authorization, or null if its currency or payee is invalid.</summary>
+    /// <summary>Returns the ledger changes for a new payment authorization, or null if its currency or payee is invalid.</summary>
     public static Posting? FromEvent(FetchEvents.Authorized e)
     {
         if (!Currency.TryParse(e.Currency, out var currency) || e.Payee.Length == 0)
@@ -34,7 +34,7 @@ internal static class FetchPostings
         );
     }
 
-    /// <summary>Returns the ledger changes for an event about an existing authorization, or null if the event is unexpected.</summary>
+    /// <summary>Returns the ledger changes for an event about an existing payment authorization, or null if the event is unexpected.</summary>
     public static Posting? FromEvent(FetchBook book, object evt) =>
         evt switch
         {

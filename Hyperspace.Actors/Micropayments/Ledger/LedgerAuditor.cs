@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// The data that an audit compares for each channel. One part is the totals that the channel actors reported. The other is the ledger's state for each channel,
-/// read just before those actors were queried.
+/// The data that an audit compares for each payment channel. The totals that a channel's actor reported are compared with the ledger's state for that channel.
+/// The ledger is read just before the actors are queried.
 /// </summary>
 /// <param name="Before">The ledger's books at the time that the channels were queried.</param>
 /// <param name="Totals">The totals that the channels reported.</param>
@@ -214,7 +214,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
     }
 
     /// <summary>
-    /// Compares the totals that each channel's actor reported with the ledger. If a channel's totals changed during the audit, the channel is skipped and
+    /// Compares the ledger with the totals that each channel's actor reported. If a channel's totals changed during the audit, the channel is skipped and
     /// counted as busy.
     /// </summary>
     private void CheckChannels(LedgerQueries queries, ChannelStatements statements, string? account)
@@ -272,12 +272,14 @@ internal sealed class LedgerAuditor(PeerOptions options)
 }
 
 /// <summary>
-/// The figures on which the ledger and a channel's actor must agree. Amounts are in micro-units. Only the payee tracks the spent amount. Only the payer tracks
-/// the signed amount and whether a voucher is still unconfirmed.
+/// The amounts and counts that must match between the ledger and a payment channel's actor. Amounts are in micro-units. Only the payee tracks the spent amount.
+/// Only the payer tracks the signed amount and whether a voucher is still unconfirmed.
 /// </summary>
 internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulong SettledMicro, ulong SignedMicro, bool InFlight, long Vouchers)
 {
-    /// <summary>Returns the figures from the ledger's state for a channel, or null if that state is null or does not describe a channel.</summary>
+    /// <summary>
+    /// Extracts a channel's totals from the state that the ledger keeps for it. Returns null if the state is null or is not a channel's state.
+    /// </summary>
     public static ChannelFigures? From(Book? book) =>
         book switch
         {
@@ -286,7 +288,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
             _ => null,
         };
 
-    /// <summary>Returns the figures that the channels reported, keyed by <c>{side}:{channelId}</c>.</summary>
+    /// <summary>Returns the totals that each payment channel's actor reported, keyed by <c>{side}:{channelId}</c>.</summary>
     public static Dictionary<string, ChannelFigures> From(ChannelTotals totals)
     {
         var figures = new Dictionary<string, ChannelFigures>(StringComparer.Ordinal);

@@ -14,10 +14,10 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 public static class LedgerExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Ledger"/>. Call this method after registering the engine and the channels. If the peer has a mesh, register
-    /// <see cref="ActorKeys.Gossip"/> first as well. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/> and
-    /// <see cref="TimeProvider"/> services. On the mesh, also register <see cref="SettlementRecords.Topic"/> as the validator for
-    /// <see cref="Topics.Settlements"/>.
+    /// Registers <see cref="ActorKeys.Ledger"/>. Call this method after registering the engine and the payment channels. Requires the
+    /// <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/> and <see cref="TimeProvider"/> services. If the peer uses gossip,
+    /// register <see cref="ActorKeys.Gossip"/> before calling this method. In that case, also register <see cref="SettlementRecords.Topic"/> as the validator
+    /// for <see cref="Topics.Settlements"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLedger(this AkkaConfigurationBuilder builder) =>
         builder

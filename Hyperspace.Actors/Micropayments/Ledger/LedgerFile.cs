@@ -74,7 +74,9 @@ internal sealed class LedgerFile : IDisposable
 
     private LedgerFile(string path, SqliteConnection connection) => (Path, Connection, Prepared) = (path, connection, new SqliteStatements(connection));
 
-    /// <summary>The tables that are copied to PostgreSQL if the peer uses it. Only data that cannot be rebuilt from the journal is copied.</summary>
+    /// <summary>
+    /// The ledger tables that are copied to PostgreSQL if the peer has such a database. Only data that cannot be rebuilt from the journal is copied.
+    /// </summary>
     public static SharedStore Shared { get; } = new(FileName, path => Open(path, out _).Connection, ["heard"]);
 
     public string Path { get; }

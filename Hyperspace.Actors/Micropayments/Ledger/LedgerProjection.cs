@@ -11,8 +11,8 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Applies the events of the payments journal to the ledger file. Each transaction writes a page of events together with the new journal position. The result
-/// is therefore the same regardless of how the events are paged or when the work is interrupted. This type is not thread-safe.
+/// Applies the events of the payments journal to the ledger file. Each transaction writes a batch of events together with the new journal position. The result
+/// is therefore the same regardless of the batch size or of interruptions. This type is not thread-safe.
 /// </summary>
 internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
 {
@@ -140,7 +140,9 @@ internal sealed class LedgerPage(LedgerFile file)
     /// <summary>The maximum number of events in one journal row.</summary>
     public const int MaxParts = 1 << 16;
 
-    /// <summary>Records a journal row's sequence number. If the number does not directly follow the entity's previous one, also records the gap.</summary>
+    /// <summary>
+    /// Records the sequence number of a journal row. If the same entity's previous row did not have the preceding number, also records the gap.
+    /// </summary>
     public void TrackSequence(JournalRow row)
     {
         var (sequenceNr, book) = LoadBook(row.PersistenceId);
@@ -198,7 +200,7 @@ internal sealed class LedgerPage(LedgerFile file)
         }
     }
 
-    /// <summary>Marks one of this peer's settlement rounds as published to the mesh.</summary>
+    /// <summary>Marks one of this peer's settlement rounds as published to other peers.</summary>
     public void MarkPublished(LedgerEvents.RoundPublished published) =>
         file.Execute("UPDATE rounds SET published = 1 WHERE start_ms = $start", ("$start", published.StartMs));
 
@@ -242,10 +244,10 @@ internal sealed class LedgerPage(LedgerFile file)
         }
     }
 
-    /// <summary>Returns the number assigned to the first ledger entry that the event at a journal position produces.</summary>
+    /// <summary>Returns the number of the first ledger entry for the event at the given journal position.</summary>
     public static long GetFirstEntryNumber(long ordering) => ordering * MaxParts;
 
-    /// <summary>Returns the ID assigned to the first ledger line that the event at a journal position produces.</summary>
+    /// <summary>Returns the ID of the first ledger line that is created for the event at the given journal position.</summary>
     public static long GetFirstLineId(long ordering) => GetFirstEntryNumber(ordering) * Entry.MaxLines;
 
     /// <summary>Parses an amount from its stored text form.</summary>

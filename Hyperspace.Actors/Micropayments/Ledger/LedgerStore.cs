@@ -64,8 +64,8 @@ internal sealed class LedgerStore : IDisposable
     }
 
     /// <summary>
-    /// Keeps the settlements received from other peers in PostgreSQL. This method loads the stored settlements and arranges for later changes to be written
-    /// back. Does nothing if this peer does not use PostgreSQL.
+    /// Starts copying the settlements received from other peers to PostgreSQL. Loads the settlements that are already stored there, and arranges for later
+    /// changes to be written back. Does nothing if this peer does not use PostgreSQL.
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public void EnableReplication(Func<StoreOutboxWriter>? createWriter)

@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for an incoming channel. An amount that the payer spends is debited to the payer's <c>peer:</c> account, passes through the channel's
-/// clearing account, and is credited to income. The payer does not owe the unspent part of a voucher, because only the spent amount is settled when the channel
-/// closes. A payout from the escrow settles the payer's debt.
+/// Creates ledger entries for a payment channel that pays this peer. An amount that the payer spends is first debited to the payer's <c>peer:</c> account. It
+/// then passes through the channel's clearing account and is credited to income. The payer does not owe the unspent part of a voucher, because only the spent
+/// amount is settled when the channel closes. A payout from the escrow settles the payer's debt.
 /// </summary>
 internal static class PayeePostings
 {
@@ -80,8 +80,8 @@ internal static class PayeePostings
         new(after, Entry.Create(memo, [.. Earn(after, (Int128)after.SpentMicro - before.SpentMicro), .. Settle(before, after)]));
 
     /// <summary>
-    /// Returns the ledger changes for closing a channel. If the settled amount is more than the payer spent, the difference is income. If it is less, the
-    /// difference is written off.
+    /// Returns the ledger changes for closing a channel. If the settled amount exceeds the amount that the payer spent, the surplus is income. If the settled
+    /// amount is lower, the shortfall is written off.
     /// </summary>
     private static Posting PostClosed(PayeeBook before, PayeeBook after) =>
         new(after, Entry.Create("closed", [.. Earn(after, (Int128)after.SettledMicro - after.SpentMicro), .. Settle(before, after)]));

@@ -4,9 +4,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for an outgoing channel. An issued voucher is credited to the payee's <c>peer:</c> account and debited to the channel's clearing
-/// account. The amount becomes an expense if the payee accepts the voucher, and is reversed if the payee rejects it. An on-chain deposit moves from the wallet
-/// to the escrow, and from there to the payee or back to the wallet.
+/// Creates ledger entries for a payment channel over which this peer pays. An issued voucher is credited to the payee's <c>peer:</c> account and debited to the
+/// channel's clearing account. If the payee accepts the voucher, the amount becomes an expense. If the payee rejects it, the entry is reversed. An on-chain
+/// deposit moves from the wallet to the escrow, and from there to the payee or back to the wallet.
 /// </summary>
 internal static class PayerPostings
 {
@@ -120,7 +120,7 @@ internal static class PayerPostings
 
     /// <summary>
     /// Returns the ledger changes for a refund. A refund reverses both the debt to the payee and the session's expense. If the channel is already closed, the
-    /// debt is left unchanged, because closing the channel already excluded the refunded amount.
+    /// debt is left unchanged, because the channel's final amount did not include the refunded payment.
     /// </summary>
     private static Posting PostRefunded(PayerBook book, PayerChannelEvents.Refunded e)
     {

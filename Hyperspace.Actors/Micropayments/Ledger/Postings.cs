@@ -17,7 +17,7 @@ internal sealed record Posting(Book? Book, Entry? Entry = null, PayerBook? Close
     /// <summary>The tool that earned the income, or null if there is none.</summary>
     public string? Tool { get; init; }
 
-    /// <summary>The amount by which the count of calls that this peer has sold changes. A refund makes the value negative.</summary>
+    /// <summary>The change in the number of calls that this peer has sold. The value is negative for a refund.</summary>
     public int Calls { get; init; }
 }
 
@@ -83,8 +83,8 @@ internal static class Postings
         };
 
     /// <summary>
-    /// Returns the ledger changes for an event about an on-chain transaction. Only the fee is recorded here, even if the transaction reverted. The transferred
-    /// amount is recorded separately, based on the events of the actor that submitted the transaction.
+    /// Returns the ledger changes for an event about an on-chain transaction. Only the transaction fee is recorded here, and the fee applies even if the
+    /// transaction reverted. The transferred amount is recorded separately, based on the events of the actor that submitted the transaction.
     /// </summary>
     private static Posting? FromEvent(IntentBook intent, object evt) =>
         evt switch

@@ -12,10 +12,10 @@ internal sealed record RoundState
     /// </summary>
     public const string Format = "yyyyMMdd'T'HHmmss'Z'";
 
-    /// <summary>The start of the latest round's period, in Unix milliseconds, or −1 if no round has been closed.</summary>
+    /// <summary>The start of the period that the latest settlement round covers, in Unix milliseconds, or −1 if no round has been closed.</summary>
     public long LastStartMs { get; init; } = -1;
 
-    /// <summary>The last journal position that the closed rounds cover.</summary>
+    /// <summary>The last journal position included in a closed settlement round.</summary>
     public long Through { get; init; }
 
     /// <summary>The closed rounds that have not been published yet, oldest first.</summary>
@@ -34,8 +34,8 @@ internal sealed record RoundState
     }
 
     /// <summary>
-    /// Returns whether a round can be closed at <paramref name="now"/>. Normally the round's period must have ended. For an early close, the period only needs
-    /// to have started.
+    /// Returns whether a settlement round can be closed at <paramref name="now"/>. Normally the round's period must have ended. If an early close is requested,
+    /// the period only needs to have started.
     /// </summary>
     public static bool IsDue(long startMs, DateTimeOffset now, TimeSpan period, bool early)
     {
@@ -43,7 +43,7 @@ internal sealed record RoundState
         return early ? startMs <= nowMs : startMs + (long)period.TotalMilliseconds <= nowMs;
     }
 
-    /// <summary>Formats the start of a round's period as the round's name.</summary>
+    /// <summary>Returns a settlement round's name, which is its start time formatted as text.</summary>
     public static string FormatName(long startMs) => DateTimeOffset.FromUnixTimeMilliseconds(startMs).ToString(Format, CultureInfo.InvariantCulture);
 
     /// <summary>Parses a round's name and returns the start of its period in Unix milliseconds, or null if the name is invalid.</summary>

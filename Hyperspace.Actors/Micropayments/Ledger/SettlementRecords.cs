@@ -40,8 +40,8 @@ public static class SettlementRecords
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement record is valid only if it arrives on the general settlements
-    /// topic, or on the topic named after the record's settlement round.
+    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement record is valid only on the general settlements topic or on the
+    /// topic for the period (round) that the record covers.
     /// </summary>
     internal static RecordTopic<ReceivedSettlement> Topic { get; } = new(Validate);
 
@@ -54,8 +54,8 @@ public static class SettlementRecords
     }
 
     /// <summary>
-    /// Creates the signed envelopes that publish a settlement round. Counterparties that have only a wallet address and no peer ID are omitted. This keeps
-    /// their addresses private, and no peer could confirm their amounts anyway.
+    /// Creates the signed envelopes that publish a settlement round. Counterparties that have only a wallet address and no peer ID are omitted, which keeps
+    /// their addresses private. No peer could confirm the amounts for those counterparties anyway.
     /// </summary>
     internal static IReadOnlyList<SignedEnvelope> Seal(PeerIdentity identity, LedgerEvents.RoundClosed round, HybridClock clock)
     {

@@ -14,7 +14,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// <summary>The maximum number of settlement records that are kept from each peer that has an account in this ledger.</summary>
     public const int MaxPartsPerCounterparty = 64;
 
-    /// <summary>The maximum total number of settlement records that are kept from peers that have no account in this ledger.</summary>
+    /// <summary>The maximum total number of stored settlement records from strangers. A stranger is a peer that has no account in this ledger.</summary>
     public const int MaxStrangerParts = 256;
 
     /// <summary>The maximum number of this peer's own settlement rounds that a query returns.</summary>
@@ -77,8 +77,8 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     }
 
     /// <summary>
-    /// Checks whether peers that paid each other reported matching amounts in their settlements. The result lists each pair of peers once. Within a pair, the
-    /// peers are in the order in which their settlements appear in the input.
+    /// Checks whether peers that paid each other reported matching amounts in their settlement statements. The result lists each pair of peers once per period
+    /// and currency. In each pair, the peer whose statement appears first in the input comes first.
     /// </summary>
     public static IReadOnlyList<SettlementPair> Compare(IReadOnlyList<SettlementView> settlements)
     {

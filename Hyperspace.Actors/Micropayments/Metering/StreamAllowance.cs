@@ -15,7 +15,7 @@ internal sealed class StreamAllowance(Amount limit)
     /// <summary>The maximum total cost of the stream.</summary>
     public Amount Limit { get; private set; } = limit;
 
-    /// <summary>Increases the limit. A lower value is ignored.</summary>
+    /// <summary>Raises the spending limit. A lower value is ignored.</summary>
     public void Raise(Amount limit)
     {
         TaskCompletionSource raised;

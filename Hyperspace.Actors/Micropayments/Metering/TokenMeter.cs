@@ -142,8 +142,8 @@ internal sealed class TokenMeter(
     }
 
     /// <summary>
-    /// Pays for as many output tokens as the channel's balance covers. If the balance covers none, this method still tries to pay for one token. That attempt
-    /// is refused, and the refusal states how much the payer must send.
+    /// Pays for as many output tokens as the channel's balance covers. If the balance does not cover even one token, this method tries to pay for one anyway.
+    /// It does so because the resulting refusal states how much the payer must send.
     /// </summary>
     private async Task<(Reply<IVoucherReply> Reply, int Count)> PayAsync(int count)
     {
@@ -166,8 +166,8 @@ internal sealed class TokenMeter(
         );
 
     /// <summary>
-    /// Returns how many more output tokens can be paid for, up to <paramref name="max"/>, while the stream's total cost stays within <paramref name="limit"/>.
-    /// The cost never decreases as tokens are added, so this method can use a binary search.
+    /// Returns how many more output tokens can be paid for without the stream's total cost exceeding <paramref name="limit"/>. The result is at most
+    /// <paramref name="max"/>. The cost never decreases as tokens are added, so this method can use a binary search.
     /// </summary>
     private int CountAffordable(Amount limit, int max)
     {

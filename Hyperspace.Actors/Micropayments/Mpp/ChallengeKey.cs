@@ -34,7 +34,7 @@ internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
             );
     }
 
-    /// <summary>Returns a copy of the challenge with its computed ID.</summary>
+    /// <summary>Returns a copy of the challenge whose ID is an HMAC of its fields.</summary>
     public MppChallenge Issue(MppChallenge challenge) => challenge with { Id = ComputeId(challenge) };
 
     /// <summary>Returns whether the challenge was issued with this key and is unmodified.</summary>

@@ -60,7 +60,7 @@ internal static class EvmCharge
     /// <summary>Creates the payload of a credential.</summary>
     public static JsonObject CreatePayload(SignedTransfer transfer) => transfer.ToJson("authorization");
 
-    /// <summary>Parses the payload of a credential. Returns null if the payload is not a well-formed authorization.</summary>
+    /// <summary>Parses the payload of an MPP payment credential. Returns null if it is not a well-formed transfer authorization.</summary>
     public static SignedTransfer? ReadPayload(JsonObject payload) =>
         JsonObjectMembers.GetString(payload, "type") == "authorization"
             ? SignedTransfer.Read(payload, JsonObjectMembers.GetString(payload, "signature"))
@@ -71,8 +71,8 @@ internal static class EvmCharge
 internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadOnlyMemory<byte> Signature)
 {
     /// <summary>
-    /// Converts the authorization to JSON. For MPP, pass a value for the <c>type</c> field. The result then includes that field and the signature. For x402,
-    /// pass no value, and both are omitted.
+    /// Converts the payment authorization to JSON. For MPP, pass a type. The JSON then includes the <c>type</c> and <c>signature</c> fields. For x402, omit the
+    /// type, and the JSON has neither field.
     /// </summary>
     public JsonObject ToJson(string? type = null)
     {

@@ -14,7 +14,7 @@ internal sealed record PaymentProblem(string Kind, string Title, int Status, str
 
     private const string TypePrefix = "https://paymentauth.org/problems/";
 
-    /// <summary>Creates the problem for a request that has no payment.</summary>
+    /// <summary>Creates the error response for a request that has no payment.</summary>
     public static PaymentProblem Required(string detail) => new("payment-required", "Payment Required", 402, detail);
 
     /// <summary>Creates the error response for a payment amount or balance that is too low.</summary>

@@ -5,15 +5,15 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Watch;
 
-/// <summary>The action to take for an incoming on-chain channel.</summary>
+/// <summary>The action to take for an on-chain channel that pays this peer.</summary>
 internal enum ChannelWatchAction
 {
     /// <summary>No action is needed.</summary>
     None,
 
     /// <summary>
-    /// Closes the channel, because the payer has asked the escrow to close it. This peer must claim the full amount of its accepted vouchers before the
-    /// escrow's grace period ends.
+    /// The action of closing the channel, taken when the payer has requested a close through the escrow contract. This peer must claim the full amount of its
+    /// accepted vouchers before the escrow's grace period ends.
     /// </summary>
     Close,
 
@@ -31,8 +31,8 @@ internal sealed record ChannelWatchPolicy
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The threshold, in micro-units, at which this peer claims its funds from the escrow. It applies to the amount of accepted vouchers that has not been
-    /// claimed yet.
+    /// The amount of unclaimed funds, in micro-units, at which this peer claims them from the escrow. Unclaimed funds are payments received as vouchers that
+    /// the escrow has not paid out yet.
     /// </summary>
     public ulong SettleThresholdMicro { get; init; } = 1_000_000;
 

@@ -209,8 +209,8 @@ internal sealed record X402Settled(ulong ChainId, ReadOnlyMemory<byte> Payer, ul
     public const string ToolFailed = "tool_failed";
 
     /// <summary>
-    /// The reason why nothing was charged, or null if the payer was charged. The response never contains a transaction hash, even on success, because payments
-    /// are settled on chain later.
+    /// The reason why nothing was charged, or null if the payer was charged. Even when the payer was charged, the x402 response contains no transaction hash,
+    /// because payments are settled on chain later.
     /// </summary>
     public string? ErrorReason { get; init; }
 

@@ -46,8 +46,8 @@ internal static class X402Version1
     public static string GetNetworkName(ulong chainId) => NetworkNames.GetValueOrDefault(chainId, EvmText.FormatNetwork(chainId));
 
     /// <summary>
-    /// Adds the payment requirements to the body of a 402 response. Chains that have no network name in x402 version 1 are omitted, because a single unknown
-    /// network makes clients reject all payment options. If none of the chains has a name, all of them are included.
+    /// Adds the payment requirements to the body of a 402 response. A chain is omitted if x402 version 1 defines no network name for it. The reason is that one
+    /// unknown network makes clients reject all payment options. If none of the chains has a name, all of them are included.
     /// </summary>
     public static void AddTo(JsonObject body, X402PaymentRequired required)
     {

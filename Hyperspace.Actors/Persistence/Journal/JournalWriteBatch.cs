@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// A batch of serialized events that are written to the journal together. For each of Akka's atomic writes in the batch, it also records whether serialization
-/// succeeded.
+/// A batch of serialized events that are written to the journal together. The batch also records, for each Akka atomic write that it contains, whether
+/// serialization succeeded.
 /// </summary>
 /// <param name="Events">The events that were serialized successfully, in order, with their payloads.</param>
 /// <param name="Results">One entry per atomic write: null on success, or the exception that Akka reports to the persistent actor as a rejection.</param>

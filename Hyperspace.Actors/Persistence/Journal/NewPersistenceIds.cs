@@ -34,7 +34,7 @@ internal sealed class NewPersistenceIds(bool isOnlyWriter) : IExtension
         _ids[persistenceId] = 0;
     }
 
-    /// <summary>Returns whether an id is known to have no events.</summary>
+    /// <summary>Returns whether a persistence id is known to be new (no events).</summary>
     public bool Contains(string persistenceId) => _ids.ContainsKey(persistenceId);
 
     /// <summary>

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// An event in the payments journal that carries the results of paid calls. The results are written in the same commit as the event, but they are not part of
-/// the serialized event.
+/// An event in the payments journal that carries the results of paid calls. The results are stored separately from the event, but are written in the same
+/// database commit.
 /// </summary>
 internal interface IHasPaidOutcomes
 {
@@ -38,7 +38,7 @@ internal static class OutcomeLimits
     /// </summary>
     public const int MaxTotalBytes = 32 * 1024 * 1024;
 
-    /// <summary>The maximum total size of all large outcomes, in bytes.</summary>
+    /// <summary>The maximum total size of the large results of paid calls, in bytes.</summary>
     public const int MaxTotalLargeBytes = 64 * 1024 * 1024;
 
     /// <summary>How long the result of a paid call is stored. A caller that lost the response is expected to retry well within this time.</summary>

@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// Decides when to take a snapshot of a large state. A snapshot is due when a minimum number of events have been written since the last one. Their total size
-/// must also be at least the size of the snapshot. As a result, no more bytes are written for snapshots than for events. Recovery reads at most about twice the
-/// snapshot's size.
+/// Decides when to take a snapshot of a large state. A snapshot is due when a minimum number of events have been written since the previous snapshot. Together,
+/// those events must also be at least as large as the new snapshot. As a result, no more bytes are written for snapshots than for events. Recovery reads at
+/// most about twice the snapshot's size.
 /// </summary>
 /// <param name="minEvents">The minimum number of events between two snapshots.</param>
 internal sealed class SnapshotPolicy(int minEvents)
@@ -14,7 +14,7 @@ internal sealed class SnapshotPolicy(int minEvents)
     /// <summary>Counts an event that was persisted or recovered.</summary>
     public void RecordEvent(int bytes) => (_events, _bytes) = (_events + 1, _bytes + bytes);
 
-    /// <summary>Returns whether a snapshot is due, and resets the counters if it is.</summary>
+    /// <summary>Returns whether a snapshot is due. If so, starts counting events toward the next one.</summary>
     /// <param name="bytes">The expected size of the snapshot, in bytes.</param>
     public bool IsDue(long bytes)
     {

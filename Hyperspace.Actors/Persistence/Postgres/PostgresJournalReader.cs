@@ -4,9 +4,9 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Reads all events of a PostgreSQL journal in order of position. Several processes commit independently, so an event can become visible after events with
-/// higher positions. When the reader finds a gap in the positions, it waits for the writes in progress to complete. If the gap is still there afterward, no
-/// event will ever fill it.
+/// Reads all events of a PostgreSQL journal in order of position. Several processes commit independently, so an event can become visible later than events with
+/// higher positions. When the reader finds a gap in the positions, it waits for the writes in progress to complete. A gap that remains after this wait is
+/// permanent.
 /// </summary>
 internal sealed class PostgresJournalReader(string connection, string journal) : IJournalReader
 {

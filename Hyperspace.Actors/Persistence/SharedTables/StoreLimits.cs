@@ -16,8 +16,8 @@ internal static class StoreLimits
     public const int MaxBatchBytes = 4 << 20;
 
     /// <summary>
-    /// The maximum number of unsent row changes that are undone individually. A killed process can leave changes in its local copy of a store that never
-    /// reached PostgreSQL. If there are more than this many, the copy is rebuilt from PostgreSQL instead.
+    /// The maximum number of unsent row changes that are undone individually. When a process is killed, its local copy of a store may contain changes that
+    /// never reached PostgreSQL. If there are more such changes than this limit, the copy is rebuilt from PostgreSQL instead.
     /// </summary>
     public const int MaxRevertedRows = 10_000;
 

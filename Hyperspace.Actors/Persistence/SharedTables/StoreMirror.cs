@@ -44,8 +44,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// The last PostgreSQL commit of the store that this local copy includes. The value is null if the file has not been synchronized with PostgreSQL yet. It
-    /// is also null if the file was written by a build of Hyperspace with different table columns.
+    /// The latest PostgreSQL commit that this local copy of the store includes. The value is null if the file has not been synchronized with PostgreSQL yet. It
+    /// is also null if the file was written by a Hyperspace build whose tables have different columns.
     /// </summary>
     public StorePosition? Position
     {
@@ -110,7 +110,8 @@ internal sealed class StoreMirror : IDisposable
         _tables.Values.SelectMany(table => ReadRows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
 
     /// <summary>
-    /// Returns the current values of the rows that were changed locally after the given outbox entry. A row that changed several times is returned once.
+    /// Returns the current values of the rows that changed locally after the given entry in the outbox (the log of local changes). A row that changed several
+    /// times is returned once.
     /// </summary>
     public IEnumerable<RowChange> ReadChangesAfter(long number) =>
         _tables.Values.SelectMany(table =>
@@ -160,8 +161,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// Records up to which commit this local copy matches PostgreSQL, and removes already sent changes from the outbox. Call this method inside a transaction
-    /// started by <see cref="BeginWrite"/>.
+    /// Records the last commit at which this local copy matches PostgreSQL. Also removes the changes that were already sent from the outbox. Call this method
+    /// inside a transaction started by <see cref="BeginWrite"/>.
     /// </summary>
     /// <param name="position">The new position, or null to mark the file as no longer a mirror.</param>
     /// <param name="sent">The number of the last outbox entry to remove.</param>
@@ -174,7 +175,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// Records up to which commit this local copy matches PostgreSQL, and removes already sent changes from the outbox. Both happen in a new transaction.
+    /// Records the last commit at which this local copy matches PostgreSQL. Also removes the changes that were already sent from the outbox. Both updates are
+    /// made in one new transaction.
     /// </summary>
     public void CommitPosition(StorePosition? position, long sent = long.MaxValue)
     {
@@ -184,8 +186,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// Records up to which commit this local copy matches PostgreSQL, and removes already sent changes from the outbox. Both happen in a new transaction.
-    /// Returns false if another connection keeps the file locked for more than 20 ms.
+    /// Records the last PostgreSQL commit that this local copy includes. Also removes the changes that were already sent from the outbox (the list of local
+    /// changes). Both happen in a new transaction. Returns false if another connection keeps the file locked for more than 20 ms.
     /// </summary>
     public bool TryCommitPosition(StorePosition? position, long sent)
     {

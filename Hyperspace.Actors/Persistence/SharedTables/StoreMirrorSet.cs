@@ -98,8 +98,7 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Records that the local files are no longer copies of the data in PostgreSQL. This is needed if the peer changed the files while running without
-    /// PostgreSQL.
+    /// Marks the local files as no longer matching the data in PostgreSQL. This is needed if the peer changed the files while running without PostgreSQL.
     /// </summary>
     /// <exception cref="DatabaseException">A file is corrupt.</exception>
     public void Detach() => ForEachFile(_stores, (_, mirror) => mirror.CommitPosition(null));

@@ -103,8 +103,8 @@ internal sealed class StoreOutboxWriter : IDisposable
     public void CaptureChanges(SqliteConnection connection) => connection.Execute(_captureSql);
 
     /// <summary>
-    /// Recovers records left by an older version of Hyperspace. That version saved copies of the store's whole file in PostgreSQL. Records that were
-    /// acknowledged after the last copy are missing from the file. This method passes those records to the store, which commits them.
+    /// Recovers records left by an older version of Hyperspace, which saved copies of the store's whole SQLite file in PostgreSQL. Records that were
+    /// acknowledged after the last copy was made are missing from that copy. This method passes those records to the store, which commits them.
     /// </summary>
     /// <exception cref="DbException">The database is unavailable.</exception>
     public void ReplayLateRecords(Action<IReadOnlyList<byte[]>> commit)
@@ -221,8 +221,8 @@ internal sealed class StoreOutboxWriter : IDisposable
     }
 
     /// <summary>
-    /// Checks that PostgreSQL still contains the last write, removes sent changes from the outbox, and purges old markers of deleted rows. The work is split
-    /// into small steps, because callers that are waiting for a write are delayed while it runs.
+    /// Checks that PostgreSQL still contains the last write. Also removes sent changes from the outbox, and purges old tombstones of deleted rows. The work is
+    /// done in small steps, because it delays any caller that is waiting for a write.
     /// </summary>
     private void RunMaintenance(bool isLast)
     {

@@ -82,7 +82,7 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
 
     /// <summary>
     /// Replaces the store's contents with the given rows. The rows are written under a new writer id, which forces every process to rebuild its local copy.
-    /// Also deletes any copy of the store's whole file that an older version of Hyperspace saved in PostgreSQL.
+    /// Older versions of Hyperspace saved the store in PostgreSQL as one whole file, and any such file is deleted too.
     /// </summary>
     public StorePosition Replace(IEnumerable<RowChange> rows) =>
         Commit(connection =>
@@ -97,8 +97,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         });
 
     /// <summary>
-    /// Removes a batch of tombstones (markers of deleted rows) that are older than the given age. Returns false if there were none. A process that has not yet
-    /// applied a removed tombstone must rebuild its local copy of the store.
+    /// Removes a batch of tombstones (markers of deleted rows) that are older than the given age. Returns false if there were none. If a tombstone is removed
+    /// before a process has applied the deletion, that process must rebuild its local copy of the store.
     /// </summary>
     public bool Purge(Guid writer, TimeSpan age) =>
         Commit(connection =>
@@ -120,8 +120,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
             is not null;
 
     /// <summary>
-    /// Returns whether a position refers to a commit that PostgreSQL has for this store. If not, a local copy at that position may contain data that PostgreSQL
-    /// lacks.
+    /// Returns whether PostgreSQL contains the commit at the given position in this store's history. If not, a local copy that has reached that commit may
+    /// contain data that PostgreSQL lacks.
     /// </summary>
     public bool IsInHistory(StorePosition position)
     {
@@ -180,8 +180,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Returns records left by an older version of Hyperspace, oldest first. That version saved copies of the store's whole file in PostgreSQL, and
-    /// acknowledged these records after saving the last copy.
+    /// Returns the records that an older version of Hyperspace stored separately, oldest first. That version backed up the store's whole file to PostgreSQL.
+    /// These records were written after its last backup, so the backup does not contain them.
     /// </summary>
     public IReadOnlyList<byte[]> ReadLateRecords()
     {
@@ -190,8 +190,9 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Looks up the position <paramref name="from"/> in the store's commit history. The result has three parts: the latest position, whether the history
-    /// includes <paramref name="from"/>, and the commit number up to which tombstones were purged. Returns null if the store is not in the database.
+    /// Looks up the position <paramref name="from"/> in the store's commit history. Returns the latest position and whether the history includes
+    /// <paramref name="from"/>. Also returns the commit number up to which the markers for deleted rows have been purged. Returns null if the store is not in
+    /// the database.
     /// </summary>
     private (StorePosition Latest, bool HasPassed, long Purged)? Compare(NpgsqlConnection connection, StorePosition from)
     {

@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
 /// Checkpoints a SQLite file's write-ahead log in the background. By default, SQLite runs a checkpoint as part of the commit that fills the log, and a
-/// checkpoint syncs to disk twice. Such commits accounted for the slowest 1% of all calls. This type is not thread-safe.
+/// checkpoint syncs to disk twice. Without background checkpoints, those commits caused the slowest 1% of all calls. This type is not thread-safe.
 /// </summary>
 /// <param name="open">Opens a connection to the file.</param>
 internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposable

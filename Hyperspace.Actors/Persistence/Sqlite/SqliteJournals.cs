@@ -15,8 +15,8 @@ internal static class SqliteJournals
     public const string PaymentsFile = "payments.db";
 
     /// <summary>
-    /// The number of seconds that a statement waits for another program to unlock the file. After that, the statement fails. The wait is short so that a caller
-    /// receives the error before timing out, even if another write was queued ahead of the caller's.
+    /// The number of seconds that a statement waits for another program to unlock the file. After that, the statement fails. The wait is kept short so that the
+    /// caller receives the error before its own timeout expires. This holds even if the caller first has to wait for another write.
     /// </summary>
     public const int LockTimeoutSeconds = 4;
 

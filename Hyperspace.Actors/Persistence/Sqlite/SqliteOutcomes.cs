@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Stores the outcomes of paid calls in the payments journal's file. Each row also holds the cumulative size of the outcomes written so far. That total
-/// determines which old rows to evict.
+/// Stores the outcomes of paid calls in the payments journal's file. Each row also holds a running total of the bytes written so far. These totals are used to
+/// decide which old rows to evict.
 /// </summary>
 internal static class SqliteOutcomes
 {

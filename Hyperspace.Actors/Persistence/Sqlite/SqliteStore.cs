@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = true, TimeProvider? time = null) : IDisposable
 {
     /// <summary>
-    /// The time limit for running commits directly on the caller's thread. It applies to the duration of one commit, including the flush to disk. Slower
-    /// commits would keep that thread from doing other work.
+    /// The longest that a commit may take, including the flush to disk, for later commits to run directly on the caller's thread. Slower commits would keep
+    /// that thread from doing other work.
     /// </summary>
     public static readonly TimeSpan MaxInlineCommitDuration = TimeSpan.FromMilliseconds(1);
 

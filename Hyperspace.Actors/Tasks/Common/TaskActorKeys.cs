@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Tasks.Common;
 
-/// <summary>The registry keys of the actors that only tasks use.</summary>
+/// <summary>The registry keys of the actors that are internal to task execution.</summary>
 internal static class TaskActorKeys
 {
     /// <summary>The registry key of the task region.</summary>

@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>
-/// Identifies the caller and the task that a worker's assignment comes from. <paramref name="Peer"/> can be trusted, because the worker's own peer fills it in.
-/// All other values come from the caller and are untrusted.
+/// Identifies the caller and the task that a worker's assignment comes from. The <paramref name="Peer"/> value can be trusted, because it is set by the peer
+/// that hosts the worker. All other values come from the caller and are untrusted.
 /// </summary>
 /// <param name="Peer">The caller's peer id.</param>
 /// <param name="Id">The id of the work item.</param>
@@ -29,7 +29,7 @@ internal static class WorkerInput
     /// <summary>The name of the parameter that holds structured input.</summary>
     public const string Data = "data";
 
-    /// <summary>The name of the parameter that identifies the caller, the caller's task, and the ancestors of that task.</summary>
+    /// <summary>The name of the tool parameter that tells a worker who called it, for which task, and which parent tasks that task has.</summary>
     public const string Task = "task";
 
     private const string Lineage = "lineage";
@@ -91,7 +91,7 @@ internal static class WorkerInput
             : TaskLineage.None;
 
     /// <summary>
-    /// Parses the caller's description of the task on whose behalf a worker is called. Returns null if the description is missing or malformed.
+    /// Parses the JSON in which a caller describes the task that it is calling a worker for. Returns null if the JSON is missing or malformed.
     /// </summary>
     public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
 

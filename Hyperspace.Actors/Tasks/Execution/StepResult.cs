@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Tasks.Execution;
 internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Error, Amount Cost)
 {
     /// <summary>
-    /// Whether the attempt's outcome is unknown because the worker could not be reached, either for the call or for a query about the payment.
+    /// Whether the attempt's outcome is unknown because the worker was unreachable. Either the call itself or a later query about its payment got no response.
     /// </summary>
     public bool IsWorkerUnreachable => End is null && Error?.Code != ErrorCodes.Timeout;
 

@@ -3,7 +3,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>Decides whether a step that did not succeed is retried on another worker or fails the task.</summary>
+/// <summary>Decides what happens after a step fails: either another worker retries it, or the whole task fails.</summary>
 internal static class StepRetryPolicy
 {
     // The worker did not start the step or is temporarily unavailable. These errors do not count as failures of the step.
@@ -33,7 +33,9 @@ internal static class StepRetryPolicy
         StringComparer.Ordinal
     );
 
-    /// <summary>Returns how an error code ends an attempt, or null if the outcome is unknown and the same call must be repeated.</summary>
+    /// <summary>
+    /// Classifies an attempt at a step by its error code. Returns null if the outcome is unknown, in which case the same call must be repeated.
+    /// </summary>
     public static StepOutcome? ClassifyError(string code) =>
         UnknownOutcomeCodes.Contains(code) ? null
         : DeclinedCodes.Contains(code) ? StepOutcome.Declined

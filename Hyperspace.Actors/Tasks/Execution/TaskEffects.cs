@@ -16,7 +16,7 @@ internal interface ITaskEffect;
 /// </summary>
 internal static class TaskEffects
 {
-    /// <summary>Persists events atomically, applies them, and then calls <see cref="TaskExecution.OnPersisted"/>.</summary>
+    /// <summary>An action that persists events atomically, applies them, and then calls <see cref="TaskExecution.OnPersisted"/>.</summary>
     public sealed record Persist(ImmutableArray<ITaskEvent> Events) : ITaskEffect
     {
         /// <summary>The steps to cancel after the event that ends the task has been persisted.</summary>
@@ -41,7 +41,7 @@ internal static class TaskEffects
     /// <summary>Selects a replacement for an unreachable worker and passes the result to <see cref="TaskExecution.OnReplacementRouted"/>.</summary>
     public sealed record RouteReplacement(StepState Step, ImmutableHashSet<ToolId> Excluded, StepResult LastResult) : ITaskEffect;
 
-    /// <summary>Calls a step's worker and passes the reply to <see cref="TaskExecution.OnToolReplied"/>.</summary>
+    /// <summary>An action that calls a step's worker and passes the reply to <see cref="TaskExecution.OnToolReplied"/>.</summary>
     public sealed record CallTool(StepState Step, ToolId Worker) : ITaskEffect;
 
     /// <summary>Runs a step's nested plan and passes the reply to <see cref="TaskExecution.OnSubtaskReplied"/>.</summary>
@@ -55,7 +55,7 @@ internal static class TaskEffects
     /// </summary>
     public sealed record Settle : ITaskEffect;
 
-    /// <summary>Calls <see cref="TaskExecution.OnRetryDue"/> after a delay.</summary>
+    /// <summary>An action that calls <see cref="TaskExecution.OnRetryDue"/> after a delay.</summary>
     public sealed record ScheduleRetry(string StepId, TimeSpan Delay) : ITaskEffect;
 
     /// <summary>
@@ -82,8 +82,8 @@ internal static class TaskEffects
     public sealed record AddRunCaller : ITaskEffect;
 
     /// <summary>
-    /// Replies to the callers that are waiting for the task's budget to be reserved. The reply is the refusal if there is one, and otherwise a view of the
-    /// task's current state.
+    /// Replies to the callers that are waiting for the task's budget to be reserved. If the task was refused, they receive the refusal. Otherwise they receive
+    /// the task's current state.
     /// </summary>
     public sealed record ReplyToRunCallers(Refusal? Refusal) : ITaskEffect;
 

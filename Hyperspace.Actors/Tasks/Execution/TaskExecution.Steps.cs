@@ -76,7 +76,7 @@ internal sealed partial record TaskExecution
     public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
 
-    /// <summary>Handles a subtask's reply to an attempt at a step.</summary>
+    /// <summary>Handles the reply from a subtask that was started to run a step.</summary>
     public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
 

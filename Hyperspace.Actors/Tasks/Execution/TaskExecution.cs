@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>The result of settling a task: its final cost, and whether it read private files.</summary>
+/// <summary>The result of settling a task: the final cost, and whether the task read private files.</summary>
 internal sealed record TaskSettlement(Amount Spent, bool IsPrivate);
 
 /// <summary>
@@ -53,8 +53,8 @@ internal sealed partial record TaskExecution(TaskId Id)
     public TaskView? GetView() => State is null ? null : TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
 
     /// <summary>
-    /// Returns how much of the reserved budget the task spent, as a payment status for the session that pays for the task. The status is unknown until the
-    /// task's final cost is determined.
+    /// Returns a payment status that states how much of its reserved budget the task spent. The status is meant for the session that pays for the task. It is
+    /// unknown until the task's final cost is determined.
     /// </summary>
     public PaymentStatus GetPaymentStatus(string reservationId) =>
         State?.Spent is { } spent
@@ -96,7 +96,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         return Emit(Funding == FundingPhase.Funded || State.Ended is not null ? new TaskEffects.ReplyToSender(null) : new TaskEffects.AddRunCaller());
     }
 
-    /// <summary>Validates a request after its budget has been determined.</summary>
+    /// <summary>Validates a task request after its budget has been determined.</summary>
     public TaskExecution OnBudgetResolved(Reply<TaskRequest> request, DateTimeOffset now) =>
         (request.IsRefused ? request.Refusal : TaskValidation.Validate(request.Value)) is { } refusal
             ? (this with { Funding = FundingPhase.Unfunded }).Emit(new TaskEffects.ReplyToRunCallers(refusal)).CloseStaleListEntry(now)
@@ -177,7 +177,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         return End(new TaskEvents.Ended(WorkStatus.Failed, error, now));
     }
 
-    /// <summary>Handles the result of charging the task's final cost. A null result means that charging failed and must be retried.</summary>
+    /// <summary>Handles the result of charging the task's final cost. If <paramref name="settlement"/> is null, charging failed and is retried later.</summary>
     public TaskExecution OnSettled(TaskSettlement? settlement)
     {
         var next = Emit(new TaskEffects.NotifyWaiters()) with { IsSettling = false, HasReadPrivateFiles = settlement is { IsPrivate: true } };
@@ -185,7 +185,8 @@ internal sealed partial record TaskExecution(TaskId Id)
     }
 
     /// <summary>
-    /// Corrects an outdated entry in the task list. The list may still show this task as open, although the task has already been settled or never began.
+    /// Closes this task's entry in the task list if the entry is outdated. The list may still show the task as open, although its final cost was already
+    /// charged or it never began.
     /// </summary>
     public TaskExecution CloseStaleListEntry(DateTimeOffset now) =>
         !IsIdle ? this

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>
-/// Converts a task's state to three other forms. These are the view that is sent to callers, the recorded run that peers learn from, and the success counts of
-/// the task's workers.
+/// Converts a task's state to three other forms: a view for callers, a recorded run, and success counts for the task's workers. Peers use the recorded run for
+/// learning.
 /// </summary>
 internal static class TaskProjections
 {

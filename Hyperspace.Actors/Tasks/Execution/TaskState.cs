@@ -42,9 +42,9 @@ internal sealed record StepState(
 }
 
 /// <summary>
-/// The immutable state of a task: its steps, their dependencies and the task's outcome. Each task spends money only in a session of its own. The budget of that
-/// session is reserved from the budget of the requesting session. A task and all its subtasks together can therefore never spend or reserve more than the root
-/// task's budget.
+/// The immutable state of a task: its steps, their dependencies and the task's outcome. Each task spends money only through its own session. The task's budget
+/// is reserved from the session that requested the task. A task and all its subtasks together can therefore never spend or reserve more than the root task's
+/// budget.
 /// </summary>
 internal sealed record TaskState
 {

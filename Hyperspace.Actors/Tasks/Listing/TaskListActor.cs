@@ -30,11 +30,11 @@ internal static class TaskListMessages
     public sealed record CancelAll(SessionId SessionId);
 
     /// <summary>
-    /// A message that resumes all tasks that have not ended. After a restart, this message also causes the task list's actor to start. No reply is sent.
+    /// A message that resumes all tasks that have not ended. After a restart, sending it also starts the actor that manages the task list. No reply is sent.
     /// </summary>
     public sealed record ResumeAll;
 
-    /// <summary>Confirms that a change to the task list was persisted.</summary>
+    /// <summary>A reply that confirms that a change to the task list was persisted.</summary>
     public sealed record Acknowledged(TaskId Id);
 
     /// <summary>The success statistics of each worker of a task type.</summary>

@@ -13,7 +13,7 @@ internal readonly record struct WorkerStats(int Successes, int Runs)
     public static WorkerStats operator +(WorkerStats a, WorkerStats b) => new(a.Successes + b.Successes, a.Runs + b.Runs);
 }
 
-/// <summary>A worker's runs and successes within one task.</summary>
+/// <summary>How often a worker ran and succeeded during one task.</summary>
 internal sealed record WorkerOutcome(string TaskType, ToolId Worker, WorkerStats Record);
 
 /// <summary>A task list event that is persisted to the journal.</summary>

@@ -40,7 +40,10 @@ internal static class TaskOffers
     public static SignedEnvelope Seal(PeerIdentity identity, TaskOffer offer, HybridTime time) =>
         SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.TaskOffer, offer.ToByteArray(), time, Lifetime);
 
-    /// <summary>Returns the probability with which an available worker should bid, so that an offer receives about <see cref="TargetBids"/> bids.</summary>
+    /// <summary>
+    /// Returns the probability with which an available worker should bid on a task offer. It is chosen so that the offer receives about
+    /// <see cref="TargetBids"/> bids.
+    /// </summary>
     /// <param name="workerCount">The number of workers.</param>
     public static double GetBidProbability(int workerCount) => Math.Min(1, TargetBids / (double)Math.Max(1, workerCount));
 

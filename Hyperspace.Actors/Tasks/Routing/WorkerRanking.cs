@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks.Routing;
 
 /// <summary>
-/// Ranks workers by expected success rate. The estimate combines a worker's reputation with the runs of that worker that this peer observed. The reputation has
-/// the weight of 12 runs, so a worker with no observed runs can still be chosen. What a worker claims about itself has no effect.
+/// Ranks workers by expected success rate. The estimate combines a worker's reputation with the results that this peer observed for that worker. The reputation
+/// counts as much as 12 observed runs, so a worker with no observed runs can still be chosen. A worker's claims about itself have no effect.
 /// </summary>
 internal static class WorkerRanking
 {

@@ -33,7 +33,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
     public PeerId LocalPeerId => network.LocalPeerId;
 
     /// <summary>
-    /// Returns the name of the tool under which the workers for a task type are offered. The same name is used as a tag to discover those workers.
+    /// Returns the tool name that workers use to offer their services for a task type. The same name is used as a tag to discover those workers.
     /// </summary>
     public static string GetToolName(string taskType) => WorkerTags.TypePrefix + taskType;
 

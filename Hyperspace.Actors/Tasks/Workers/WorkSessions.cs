@@ -17,8 +17,8 @@ internal sealed record WorkSession(string WorkId, SessionId SessionId, bool IsDe
 
 /// <summary>
 /// Creates the sessions in which agents work on tasks. A task from another peer gets a dedicated session, whose budget is the price that the other peer paid. A
-/// local task reuses its existing session, so all its costs come from one budget. If this peer is killed while running a step, the caller may submit the step
-/// again. The step then gets the same session and work id, so the agent can find its earlier progress.
+/// local task reuses its existing session, so all its costs come from one budget. If this peer's process is killed while running a step of a task, the caller
+/// may submit the step again. The step then gets the same session and work id, so the agent can find its earlier progress.
 /// </summary>
 internal static class WorkSessions
 {

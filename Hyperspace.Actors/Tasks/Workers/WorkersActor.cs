@@ -113,7 +113,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     /// <summary>
     /// Bids on a task offer if an agent is available and the offered budget covers the agent's price. To limit the number of bids, this peer bids only on a
-    /// random fraction of such offers. The more workers the offer's sender knows of, the smaller that fraction is.
+    /// random fraction of such offers. That fraction is smaller when the offer's sender already knows many workers.
     /// </summary>
     private void OnOffer(GossipReceived message)
     {

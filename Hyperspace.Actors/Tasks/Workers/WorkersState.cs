@@ -32,7 +32,9 @@ internal sealed record WorkersState
     public Work? FindByCaller(string peer, string workId) =>
         WorkItems.Values.FirstOrDefault(work => work.Request.Peer == peer && work.Request.WorkId == workId);
 
-    /// <summary>The most recent cancellations, newest first. They are kept because a cancellation can arrive before the call that it cancels.</summary>
+    /// <summary>
+    /// The most recent cancellations, newest first. They are kept because messages can arrive out of order, so a cancellation may precede its call.
+    /// </summary>
     public ImmutableList<WorkerCommands.Cancel> Canceled { get; init; } = [];
 
     /// <summary>Records that a caller canceled a work item.</summary>
@@ -43,7 +45,8 @@ internal sealed record WorkersState
         };
 
     /// <summary>
-    /// Returns whether a cancellation was already received for the given task assignment. A cancellation can overtake the assignment that it refers to.
+    /// Returns whether a cancellation was already received for the given task assignment. Messages can arrive out of order, so the cancellation may come before
+    /// the assignment.
     /// </summary>
     public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Contains(new WorkerCommands.Cancel(assign.Peer, assign.WorkId));
 

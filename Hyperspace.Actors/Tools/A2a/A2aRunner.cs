@@ -153,8 +153,8 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     }
 
     /// <summary>
-    /// Polls the agent until the task has ended or is interrupted, for example to ask for input. Polling continues until the agent has returned the full task
-    /// rather than a partial update.
+    /// Polls the agent until the task has ended or paused, for example to ask for input. If the last response was only a partial update, polling continues
+    /// until the agent returns the full task.
     /// </summary>
     private async Task<A2aAgentResponse> PollUntilFinishedAsync(
         A2aClient client,

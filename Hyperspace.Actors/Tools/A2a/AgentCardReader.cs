@@ -51,7 +51,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(15);
     private static readonly Dictionary<string, string> NoHeaders = [];
 
-    /// <summary>Reads the card of the agent that is being announced. The result contains either the card or a refusal.</summary>
+    /// <summary>Reads the card of the A2A agent that is being registered with this peer. The result contains either the card or a refusal.</summary>
     public async Task<AgentCardReadResult> ReadAsync(ToolCommands.AnnounceAgent command)
     {
         if (!Uri.TryCreate(command.Card.Trim(), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))

@@ -12,7 +12,7 @@ internal static class ToolLimits
     /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>
     public static readonly TimeSpan MaxRunDuration = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum run duration of a tool that is implemented by an agent connected to this peer. The caller polls for the result.</summary>
+    /// <summary>The maximum time that a tool may run if it is implemented by an agent connected to this peer. The caller polls for the result.</summary>
     public static readonly TimeSpan MaxAgentRunDuration = TimeSpan.FromDays(1);
 
     /// <summary>
@@ -42,8 +42,8 @@ internal static class ToolLimits
     public const int MaxTools = 512;
 
     /// <summary>
-    /// The maximum size of an A2A agent card, in bytes. The size is limited because peers cache many cards. A card that does not fit in the record that
-    /// advertises this peer's tools is fetched separately.
+    /// The maximum size of an A2A agent card, in bytes. The size is limited because peers cache many cards. Cards are normally included in the record that
+    /// advertises this peer's tools. A card that does not fit there is fetched separately.
     /// </summary>
     public const int MaxCardBytes = 64 * 1024;
 

@@ -14,8 +14,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Serves and looks up the A2A cards of local and remote agents. Each peer advertises its agents in a signed record that contains the hashes of their cards.
-/// That signature determines which peer owns a card. The card's own claims about its owner are ignored.
+/// Serves and looks up the A2A cards of local and remote agents. Each peer advertises its agents in a signed record that contains the hashes of their cards. A
+/// card belongs to the peer that signed that record, regardless of the owner that the card itself names.
 /// </summary>
 internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, CapabilityFetcher fetcher, CapabilityStore store)
 {

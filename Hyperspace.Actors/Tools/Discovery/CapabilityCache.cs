@@ -125,7 +125,7 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
         changeSignal.SetResult();
     }
 
-    /// <summary>Removes a record that turned out to be wrong, so that the next lookup fetches a new record.</summary>
+    /// <summary>Removes a peer's cached capability record that proved wrong, so that the next lookup fetches a new one.</summary>
     public void Remove(PeerId peer)
     {
         lock (_gate)

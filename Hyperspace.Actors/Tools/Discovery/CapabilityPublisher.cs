@@ -20,7 +20,7 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
     private ToolRegistryState? _of;
     private string _addresses = "";
 
-    /// <summary>Returns the current record, signing a new record if necessary.</summary>
+    /// <summary>Returns this peer's capability record, signing a new one if necessary.</summary>
     public SignedEnvelope Current()
     {
         lock (_gate)

@@ -24,8 +24,8 @@ internal static class PublisherCommands
 }
 
 /// <summary>
-/// Publishes this peer's capability record to the DHT and over gossip. For each tag of this peer's tools, also announces in the DHT that this peer provides the
-/// tag. Bursts of changes are debounced, and failed DHT writes are retried.
+/// Publishes the record of this peer's capabilities to the DHT and over gossip. Also registers this peer in the DHT as a provider for every tag that its tools
+/// have. Bursts of changes are debounced, and failed DHT writes are retried.
 /// </summary>
 internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 {

@@ -7,8 +7,8 @@ namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
 /// Ranks tools by relevance to a query. Each tool gets the higher of two scores. One measures how well the tool matches the query's rarest words, and the other
-/// reflects the tool's past success on similar queries. The matching tools are sorted primarily by a separate ranking that the search index (the matrix actor)
-/// provides. The result is deterministic, and each tool is scanned once.
+/// reflects the tool's past success on similar queries. The order of the matching tools, however, comes mainly from this peer's search index, which has its own
+/// ranking. The result is deterministic, and each tool is scanned once.
 /// </summary>
 /// <param name="query">The search query.</param>
 /// <param name="capabilities">The requested tags. A tool must have at least one of them.</param>

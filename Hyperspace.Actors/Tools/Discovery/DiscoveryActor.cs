@@ -12,9 +12,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and caches the capability records that arrive over gossip. When another peer's query
-/// matches this peer's tools, this actor has this peer's capability record published as the answer. At most <see cref="MaxConcurrentDiscoveries"/> searches run
-/// concurrently.
+/// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and caches the capability records that arrive over gossip. When a query from the
+/// network matches a local tool, this actor answers by triggering the publication of the local capability record. At most
+/// <see cref="MaxConcurrentDiscoveries"/> searches run concurrently.
 /// </summary>
 internal sealed class DiscoveryActor : HandlerActor
 {

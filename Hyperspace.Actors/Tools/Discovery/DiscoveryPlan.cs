@@ -104,7 +104,7 @@ internal sealed class DiscoveryPlan
     }
 
     /// <summary>
-    /// Adds the tools that were found in one search source (tier), such as the DHT. A tool that was already found stays labeled with the earlier source.
+    /// Adds the tools that were found in one search source (tier), such as the DHT. If a tool was already found in another source, the earlier entry is kept.
     /// </summary>
     public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools)
     {
@@ -116,7 +116,7 @@ internal sealed class DiscoveryPlan
         }
     }
 
-    /// <summary>The query text for which the search index scores the tools, or null if the query has no words.</summary>
+    /// <summary>The query text that is passed to the search index to score tools. Null if the query has no words.</summary>
     public string? Query => DiscoveredToolRanker.GetWords(_command.Query).Count > 0 ? _command.Query : null;
 
     /// <summary>The number of tools that the search has collected, including tools that do not match the query.</summary>

@@ -27,7 +27,7 @@ internal sealed class InFlightToolRuns(
     /// <summary>Whether the maximum number of concurrent runs has been reached.</summary>
     public bool IsFull => _running.Count >= capacity;
 
-    /// <summary>Returns whether the run for a request is in flight.</summary>
+    /// <summary>Returns whether the tool is still running for a request.</summary>
     public bool IsRunning(CallKey call) => _running.ContainsKey(call);
 
     /// <summary>

@@ -116,7 +116,9 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, CancellationToken cancellationToken) =>
         catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, cancellationToken);
 
-    /// <summary>Returns the serialized, signed receipt that the caller needs to rate a call. The result is empty if nothing was paid.</summary>
+    /// <summary>
+    /// Returns the serialized, signed receipt that the calling peer needs in order to rate a tool call. The result is empty if nothing was paid.
+    /// </summary>
     public ByteString CreateReceiptBytes(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
         paid.IsZero ? ByteString.Empty : ByteString.CopyFrom(SealReceipt(payer, requestId, tool, paid).Bytes.Span);
 

@@ -48,8 +48,8 @@ internal sealed class InvocationServices(
     public CapabilityStore Store => store;
 
     /// <summary>
-    /// Checks a remote tool's price against the call's maximum price. If the call has no maximum, the limit is the price that this peer last paid for the tool
-    /// or showed to its agents. Returns a refusal, or null if the price may be paid.
+    /// Checks a remote tool's price against the call's maximum price. If the call sets no maximum, the tool's last known price is the limit. That is the price
+    /// that this peer last paid or showed to its agents. Returns a refusal, or null if the price may be paid.
     /// </summary>
     /// <param name="provider">The tool's provider.</param>
     /// <param name="tool">The tool's name.</param>

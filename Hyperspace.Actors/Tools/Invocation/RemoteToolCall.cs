@@ -14,8 +14,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
 /// A call to another peer's tool. For a priced tool, the price is reserved in the session's budget and a voucher is sent with the call. If the price is not
-/// known in advance, it is taken from the provider's payment-required response. The call always reports to the payment channel whether the voucher was
-/// accepted, refused or has an unknown outcome.
+/// known in advance, it is taken from the provider's payment-required response. The payment channel is always notified of the voucher's outcome: accepted,
+/// refused or unknown.
 /// </summary>
 internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, PeerId provider, string name)
     : ToolCall(services, command, requestId)
@@ -95,8 +95,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     }
 
     /// <summary>
-    /// Releases the budget reserved for a call that was not paid and returned no result. The session records that the tool may have run, unless the call was
-    /// refused or never sent.
+    /// Releases the budget that was reserved for a call, after the call ended with no payment and no result. Unless the call was refused or never sent, the
+    /// session records that the tool may have run.
     /// </summary>
     private Task<Refusal> ReleaseFailedAttemptAsync(RemoteCallAttempt attempt)
     {
@@ -236,7 +236,9 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         respond(await CommitPaidAsync(attempt, await ApplyRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? payment).ConfigureAwait(false));
     }
 
-    /// <summary>Credits the provider's refund for a failed call to the payment channel. Returns null if there is no valid refund.</summary>
+    /// <summary>
+    /// Applies the refund that a provider issued for a failed call to the payment channel's records. Returns null if there is no valid refund.
+    /// </summary>
     private async Task<PaymentStatus?> ApplyRefundAsync(ChannelKey key, ToolOutcome? outcome)
     {
         if (outcome is not { Ok: false, Refund: { IsEmpty: false } refund })
@@ -251,8 +253,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     }
 
     /// <summary>
-    /// Records the cost and result of a paid call in the session. If the call failed and no refund arrived, the refund may have been lost in transit. The
-    /// session then asks the payee about the refund later.
+    /// Records the cost and result of a paid call in the session. If the call failed and no refund arrived, the refund may have been lost in transit. In that
+    /// case, the session later asks the payee about the refund.
     /// </summary>
     private async Task<InvocationResult> CommitPaidAsync(RemoteCallAttempt attempt, PaymentStatus payment)
     {

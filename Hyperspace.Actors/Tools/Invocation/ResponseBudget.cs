@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// </summary>
 internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long maxBytesPerCaller = 64 * 1024 * 1024)
 {
-    /// <summary>The minimum size of a tracked response, in bytes.</summary>
+    /// <summary>The size, in bytes, from which a response counts as large.</summary>
     public const int LargeThresholdBytes = 64 * 1024;
 
     private readonly Lock _gate = new();
@@ -22,7 +22,9 @@ internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long max
         }
     }
 
-    /// <summary>Counts a response toward the size limit until the returned object is disposed. Returns null if the response is too small to track.</summary>
+    /// <summary>
+    /// Counts a response toward the limit on total response size until the returned object is disposed. Returns null if the response is too small to track.
+    /// </summary>
     public IDisposable? Track(string caller, int bytes)
     {
         if (bytes < LargeThresholdBytes)

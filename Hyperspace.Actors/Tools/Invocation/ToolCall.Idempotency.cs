@@ -57,7 +57,7 @@ internal abstract partial class ToolCall
         return stored;
     }
 
-    /// <summary>Returns an earlier call's result from the session or this process's cache, or null if neither has it.</summary>
+    /// <summary>Returns the result of an earlier call, taken from the session or from this process's cache. Returns null if neither has it.</summary>
     private InvocationResult? FindCachedResult(IdempotencyLookupResult earlierCall)
     {
         var outcome = earlierCall.Result?.Outcome ?? services.Results.Find(LocalCallKey, Fingerprint).Outcome;
@@ -74,7 +74,7 @@ internal abstract partial class ToolCall
         };
     }
 
-    /// <summary>Stores a recovered result in the session. Used when the result of an earlier call was recorded as lost and has now been retrieved.</summary>
+    /// <summary>Stores a recovered result in the session. Used when the session recorded a call's result as lost, but the result was retrieved later.</summary>
     protected async Task<InvocationResult> RestoreAsync(InvocationResult result)
     {
         var restore = new SessionCommands.RestoreResult(command.SessionId, command.IdempotencyKey!, CreateTraceStep(result), CacheResult(result));

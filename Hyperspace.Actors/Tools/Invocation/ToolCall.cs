@@ -119,7 +119,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     protected abstract Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping);
 
     /// <summary>
-    /// Assigns a new request id so that the call can reserve and pay a different amount. The previous reservation must have been released without payment.
+    /// Assigns a new request id so that the call can reserve and pay a different amount. Before calling this method, release the budget reserved under the old
+    /// id without paying.
     /// </summary>
     protected void RenewRequestId() => RequestId = NewRequestId();
 
@@ -162,7 +163,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         return timeoutRefusal;
     }
 
-    /// <summary>Adds a trace step for a call that failed before any amount was reserved, and returns the refusal.</summary>
+    /// <summary>Records a failed call in the session's trace and returns the refusal. Used when the call fails before any budget is reserved.</summary>
     protected async Task<Refusal> TraceAndRefuseAsync(Refusal refusal) =>
         await ReserveAsync(Amount.Zero(Currency.Usdc), channelKey: null).ConfigureAwait(false) ?? await ReleaseAsync(refusal).ConfigureAwait(false);
 
@@ -177,7 +178,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         return refusal;
     }
 
-    /// <summary>Commits the call's budget reservation and records the call's result in the session.</summary>
+    /// <summary>Charges the call's cost to the session's budget, and records the call's result in the session.</summary>
     /// <param name="run">The tool's result.</param>
     /// <param name="cost">The amount paid.</param>
     /// <param name="receipt">The payee's receipt.</param>
@@ -214,7 +215,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             : reply;
     }
 
-    /// <summary>Converts a tool's result to the call's result.</summary>
+    /// <summary>Builds a call's result from the tool's output and the cost.</summary>
     protected InvocationResult CreateResult(ToolRunResult run, Amount cost, PaymentReceipt? receipt) =>
         new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, TruncationNote = run.TruncationNote };
 

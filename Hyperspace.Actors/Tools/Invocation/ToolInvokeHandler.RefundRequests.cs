@@ -55,9 +55,9 @@ internal sealed partial class ToolInvokeHandler
     }
 
     /// <summary>
-    /// Handles a retry of a paid call whose outcome is not stored. If this peer's process exited while the tool was running, refunds the call and returns a
-    /// failure that includes the refund. The same failure is returned if the call was already refunded. Returns null if the call was served or no refund is
-    /// issued.
+    /// Handles a retry of a paid call whose outcome is not stored. If this peer's process exited while the tool was running, this method refunds the call. It
+    /// then returns a failed outcome that includes the refund. The same outcome is returned if the call was already refunded. Returns null if the call was
+    /// served or no refund is issued.
     /// </summary>
     private async Task<ToolOutcome?> RefundLostCallAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
     {

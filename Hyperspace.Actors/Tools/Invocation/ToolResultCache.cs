@@ -25,7 +25,7 @@ internal sealed class ToolResultCache(
     long maxLargeBytes = OutcomeLimits.MaxTotalLargeBytes
 )
 {
-    /// <summary>The size in bytes above which an outcome counts as large.</summary>
+    /// <summary>The size, in bytes, above which a tool result counts as large.</summary>
     public const int LargeThresholdBytes = OutcomeLimits.LargeThresholdBytes;
 
     private readonly Lock _gate = new();
@@ -67,7 +67,7 @@ internal sealed class ToolResultCache(
         return found;
     }
 
-    /// <summary>Returns the cached outcome, if any, and whether the request id was used for a different call.</summary>
+    /// <summary>Returns a call's cached outcome, if any. Also returns whether a different call already used the same request id.</summary>
     public (ToolOutcome? Outcome, bool IsConflict) Find(CallKey call, string fingerprint)
     {
         lock (_gate)

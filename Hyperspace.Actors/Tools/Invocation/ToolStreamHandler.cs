@@ -28,8 +28,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRegistry registry, TimeProvider time)
 {
     /// <summary>
-    /// The minimum time between two signed receipts. Receipts are sent in the replies to vouchers, and signing one for every token would reduce throughput by a
-    /// third.
+    /// The minimum time between two signed receipts for a stream. The provider sends receipts when it acknowledges vouchers. Signing a receipt for every token
+    /// would reduce throughput by a third.
     /// </summary>
     public static readonly TimeSpan ReceiptInterval = TimeSpan.FromSeconds(1);
 
@@ -49,8 +49,8 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
         public StreamAllowance Allowance => allowance;
 
         /// <summary>
-        /// The amount spent on the stream so far, counting only persisted charges. The stream updates this value while other threads read it to handle incoming
-        /// vouchers.
+        /// The amount spent on the stream so far, counting only persisted charges. The stream updates this value, and threads that handle incoming vouchers
+        /// read it concurrently.
         /// </summary>
         public Amount Spent
         {
@@ -59,8 +59,8 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
         }
 
         /// <summary>
-        /// Returns whether the reply to a voucher should include a receipt. If so, restarts the interval until the next receipt. The first receipt is due as
-        /// soon as anything has been spent.
+        /// Returns whether the reply to a voucher should include a receipt. If so, restarts the timer for the next receipt. The first receipt is due as soon as
+        /// the stream has incurred any cost.
         /// </summary>
         public bool TryIssueReceipt(TimeProvider time)
         {

@@ -19,7 +19,8 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IReadOnlyDictionary<string, string> Env)
 {
     /// <summary>
-    /// The maximum time for a server to start, regardless of how long callers wait. The timeout is long enough for the server to be downloaded first.
+    /// The maximum time that an MCP server may take to start, even if callers stop waiting earlier. The timeout is long enough for the server to be downloaded
+    /// first.
     /// </summary>
     public static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(15);
 

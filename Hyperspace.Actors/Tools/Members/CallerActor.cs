@@ -6,8 +6,8 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// A sharded entity that represents one remote peer that calls this peer's tools. The entity determines which cluster process serves that caller: calls without
-/// a voucher run in the process that hosts the entity.
+/// A sharded entity that represents one remote caller of this peer's tools. Its location determines which cluster process serves that caller. Calls that carry
+/// no voucher run in the process that hosts the entity.
 /// </summary>
 internal sealed class CallerActor : HandlerActor
 {

@@ -109,10 +109,12 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     /// </summary>
     internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IInternalMessage;
 
-    /// <summary>A message that asks the gateway whether a tool is ready to run. The reply is a <see cref="Refusal"/> if the tool cannot run now.</summary>
+    /// <summary>
+    /// A message that asks the leader process whether a tool is ready to run. The reply is a <see cref="Refusal"/> if the tool cannot run now.
+    /// </summary>
     internal sealed record Prepare(Tool Tool) : IInternalMessage;
 
-    /// <summary>A message that asks the gateway to run a tool. The reply is a <see cref="Ran"/> message.</summary>
+    /// <summary>A message that asks the leader process to run a tool. The reply is a <see cref="Ran"/> message.</summary>
     internal sealed record Run(Tool Tool, string Parameters, string Caller, string RequestId) : IInternalMessage;
 
     internal sealed record Ran(ToolOutcome Outcome) : IInternalMessage;

@@ -40,13 +40,13 @@ internal sealed record InvocationFrame(byte[] Payload) : ILargePart
 /// <summary>
 /// Routes each incoming <c>tool.invoke</c> call from the gateway process to the cluster process that serves it. A paid call goes to the process that hosts the
 /// call's payment channel. A call without a voucher goes to the process that is assigned to the calling peer. A retry therefore reaches the same process as the
-/// original call. A paid call and its payment channel also fail together if their process fails.
+/// original call. Also, if a process crashes, a paid call never keeps running without its payment channel.
 /// </summary>
 internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls calls, ToolCatalog catalog, IReadOnlyActorRegistry registry)
 {
     private readonly ResponseBudget _responseBudget = new();
 
-    /// <summary>Registers this process's handler for routed calls.</summary>
+    /// <summary>Registers this process's handler for forwarded tool calls.</summary>
     /// <param name="cluster">The cluster that this process belongs to.</param>
     /// <param name="handler">The handler that serves the calls.</param>
     /// <param name="readCopy">This member's read copy of the tool registry, or null on the gateway.</param>

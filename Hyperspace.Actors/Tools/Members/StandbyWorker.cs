@@ -7,7 +7,7 @@ using Hyperspace.Actors.Tools.Mcp.Standby;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// Runs MCP tool calls on behalf of the peer's leader process while this process is a follower. Connects to the address that the leader advertises.
+/// Runs MCP tool calls in a follower process on behalf of the leader process of the same peer. Connects to the address that the leader advertises.
 /// </summary>
 /// <param name="status">Provides the leader's address and tracks the number of calls running in this process.</param>
 /// <param name="dataDirectory">The data directory, which holds the certificate that a peer's processes use to authenticate each other.</param>

@@ -6,7 +6,7 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// A cluster member's read-only copy of the tool registry, which is maintained by the gateway process. The gateway tags each incoming call with the current
+/// A cluster member's read-only copy of the tool registry. The leader process (the gateway) maintains the registry and tags each incoming call with the current
 /// registry version. The member waits until its copy has reached that version, so it never serves a call with an outdated tool or price.
 /// </summary>
 internal sealed class ToolRegistryReadCopy
@@ -24,7 +24,7 @@ internal sealed class ToolRegistryReadCopy
             previous.Replaced.SetResult();
         });
 
-    /// <summary>Creates the action that the gateway process invokes to send the current tool catalog to the cluster members.</summary>
+    /// <summary>Creates the action that the leader process invokes to send the current tool catalog to the cluster's other processes.</summary>
     public static Action CreateWriter(ActorSystem system, ToolCatalog catalog)
     {
         var write = ReadCopies.CreatePublisher(system, Name, WriteDelay);
@@ -41,7 +41,9 @@ internal sealed class ToolRegistryReadCopy
         };
     }
 
-    /// <summary>Waits until the copy has at least the given version. Returns false if <see cref="ClusterLimits.ReadCopyTimeout"/> elapses first.</summary>
+    /// <summary>
+    /// Waits until this copy of the tool registry has at least the given version. Returns false if <see cref="ClusterLimits.ReadCopyTimeout"/> elapses first.
+    /// </summary>
     public async ValueTask<bool> WaitForVersionAsync(long version, TimeProvider time, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();

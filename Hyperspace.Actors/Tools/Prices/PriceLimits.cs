@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Tools.Prices;
 internal static class PriceLimits
 {
     /// <summary>
-    /// Checks a price against the call's maximum price. If the call has no maximum, the limit is the price that this peer last paid for the tool or showed to
-    /// its agents. Returns a refusal, or null if the price may be paid.
+    /// Checks a tool's price against the call's maximum price. If the call sets no maximum, the tool's last known price is the limit. That is the price that
+    /// this peer last paid or showed to its agents. Returns a refusal, or null if the price may be paid.
     /// </summary>
     /// <param name="price">The tool's current price.</param>
     /// <param name="maxPrice">The maximum price that the call allows, or null if the call specifies none.</param>

@@ -14,7 +14,8 @@ namespace Hyperspace.Actors.Tools.Prices;
 internal interface IPriceQuotes
 {
     /// <summary>
-    /// Returns the price that this peer last paid for a tool or showed to its agents. Returns null if no such price was stored or the entry was evicted.
+    /// Returns a tool's last known price, which is the price that this peer last paid or last showed to an agent. Returns null if no such price was stored or
+    /// the entry was evicted.
     /// </summary>
     ToolPrice? Find(ToolId toolId);
 
@@ -31,7 +32,7 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
     /// <summary>The name of the quote file in the data directory.</summary>
     public const string FileName = "prices.db";
 
-    /// <summary>The maximum number of stored quotes. The oldest quotes are evicted first.</summary>
+    /// <summary>The maximum number of stored price quotes. The oldest are evicted first.</summary>
     public const int Capacity = 10_000;
 
     private const string Schema = """

@@ -9,8 +9,8 @@ namespace Hyperspace.Actors.Tools.Registry;
 internal sealed partial record ToolRegistryState
 {
     /// <summary>
-    /// Registers an A2A agent as a tool, using the name in its card. Replaces an earlier announcement of the same agent. If a different tool has that name, a
-    /// numeric suffix is added to the agent's name.
+    /// Registers an A2A agent as a tool, named after the agent's card. Replaces an earlier registration of the same agent. If a different tool already has that
+    /// name, a numeric suffix is added to the new tool's name.
     /// </summary>
     public ToolDecision Decide(AgentCardReadResult read)
     {

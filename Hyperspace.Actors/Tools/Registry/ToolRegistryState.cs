@@ -76,8 +76,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         ImmutableSortedDictionary<string, RegisteredTool>.Empty.WithComparers(StringComparer.Ordinal);
 
     /// <summary>
-    /// The MCP tools that were unregistered individually, mapped from tool name to server key. A server that was registered with all its tools has its new
-    /// tools offered automatically. This map prevents the unregistered tools from being offered again in that way.
+    /// The MCP tools that were unregistered individually, mapped from tool name to server key. If a whole MCP server is registered, this peer automatically
+    /// offers any tool of that server that is not registered yet. The tools in this map are exempt, so that they stay unregistered.
     /// </summary>
     public ImmutableSortedDictionary<string, string> Excluded { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal);
@@ -104,7 +104,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         return same ? ToolDecision.Accepted(capability.Path) : ToolDecision.Accepted(capability.Path, new CapabilityDescribed(capability));
     }
 
-    /// <summary>Stops advertising a skill or an agent, including an A2A agent.</summary>
+    /// <summary>Handles a command to stop advertising a skill or an agent, including an A2A agent.</summary>
     public ToolDecision Decide(ToolCommands.UnregisterCapability command)
     {
         if (command.Type == "agent" && Tools.GetValueOrDefault(command.Name) is { Definition.Card: not null })
@@ -143,8 +143,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     }
 
     /// <summary>
-    /// Returns a refusal if any of the tools being replaced has a price, or null if all are free. Without this check, registering a tool again and forgetting
-    /// the price would make the tool free.
+    /// Returns a refusal if any of the tools being replaced has a price, or null if all are free. Without this check, a user who re-registers a paid tool and
+    /// forgets the price would accidentally make it free.
     /// </summary>
     private static ToolDecision? RefuseIfPriced(IEnumerable<RegisteredTool> replaced) =>
         replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition is { } priced

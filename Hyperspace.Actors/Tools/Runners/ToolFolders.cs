@@ -27,8 +27,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     };
 
     /// <summary>
-    /// Returns the folders that a tool may read. A tool with a "folder" setting may read only that folder. Without that setting, a tool that is reserved for
-    /// this peer's agents may read the same folders as those agents. All other tools may read no folders.
+    /// Returns the folders that a tool may read. A tool with a "folder" setting may read only that folder. Without that setting, a tool that only this peer's
+    /// own agents can call may read the same folders as those agents. Any other tool has no folder access.
     /// </summary>
     public ToolFolders ForConfiguration(JsonElement configuration) =>
         configuration.GetStringOrNull("folder") is { } folder ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory)
@@ -77,7 +77,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     }
 
     /// <summary>
-    /// Returns whether a path is inside a folder that tools may read. The result is true even if the path itself is blocked, as a hidden file is.
+    /// Returns whether a path is inside a folder that tools may read. Does not check whether the path itself is blocked, for example because it is a hidden
+    /// file.
     /// </summary>
     public bool Contains(string path) => folders.Any(folder => IsInside(folder, path));
 

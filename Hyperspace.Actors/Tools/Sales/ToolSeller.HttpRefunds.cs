@@ -19,8 +19,8 @@ internal sealed partial class ToolSeller
     private static readonly TimeSpan PersistRetryDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Marks a failed call as refunded. If the payer has reached the refund limit, the call is charged instead, and an explanation is appended to the call's
-    /// error message.
+    /// Marks a failed call as refunded, unless the payer has reached the refund limit. At the limit, the payer is charged for the call, and an explanation is
+    /// appended to the call's error message.
     /// </summary>
     private async Task<ToolOutcome> RefundAsync(CallKey call, string fingerprint, ToolOutcome failed)
     {

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// Validates one value against a schema. The number of evaluation steps is limited to protect against malicious schemas. An unsupported keyword neither passes
-/// nor fails. Such a keyword therefore never causes a value to be rejected, even inside a <c>not</c> keyword.
+/// Validates one value against a schema. The number of evaluation steps is limited to protect against malicious schemas. A schema keyword that is not supported
+/// gives an unknown result instead of a pass or a failure. Such a keyword therefore never causes a value to be rejected, even inside a <c>not</c> keyword.
 /// </summary>
 internal sealed partial class SchemaEvaluation(JsonSchema schema)
 {

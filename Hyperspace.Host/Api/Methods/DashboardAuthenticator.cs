@@ -72,8 +72,8 @@ internal sealed class DashboardAuthenticator(byte[] secret, TimeProvider time, F
             : null;
 
     /// <summary>
-    /// Returns whether a cookie holds an unexpired dashboard session and the given page key belongs to that session. The page key is a second credential, in
-    /// addition to the cookie, that only the dashboard page knows.
+    /// Returns whether a cookie holds an unexpired dashboard session and the given page key belongs to that session. The page key is a secret that only the
+    /// dashboard page knows. It is required in addition to the cookie.
     /// </summary>
     public bool IsValidPageKey(string? cookie, string pageKey) =>
         GetExpiry(cookie) is not null && AreEqual(Sign("page", GetVerifiedSessionName(cookie)!), pageKey);

@@ -64,8 +64,8 @@ internal static class ResultScore
     }
 
     /// <summary>
-    /// Detects JSON results in which a tool found nothing. In such a result, every collection is empty. All other values must be flags, a status, copies of the
-    /// call's parameters, or counts. If there are counts, at least one must be 0. For example, <c>{"results":[]}</c> and
+    /// Detects JSON results that mean that a tool found nothing. In such a result, every collection is empty. Every other value must be a flag, a status, a
+    /// copy of one of the call's parameters, or a count. If there are counts, at least one must be 0. For example, <c>{"results":[]}</c> and
     /// <c>{"query":"x","total":0,"page":1,"hits":[]}</c> are empty, but <c>{"text":"…","links":[]}</c> is not.
     /// </summary>
     private sealed class EmptyResultDetector(JsonDocument? parameters)

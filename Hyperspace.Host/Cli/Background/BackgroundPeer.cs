@@ -64,8 +64,8 @@ internal static partial class BackgroundPeer
     }
 
     /// <summary>
-    /// Returns environment variables that make the peer use a free port in place of each default port that is already in use. Command-line options would not
-    /// work for this purpose, because they are saved and would also apply to every later start.
+    /// Returns environment variables that replace each occupied default port with a free port. Command-line options are not used for this, because they are
+    /// saved and would apply to every later start of the peer.
     /// </summary>
     /// <param name="variable">
     /// Returns a variable's value from the environment or the configuration file. Variables that are already set are not overridden.

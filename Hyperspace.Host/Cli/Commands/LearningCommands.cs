@@ -213,8 +213,8 @@ internal static class LearningCommands
     }
 
     /// <summary>
-    /// Formats the result of <c>learning.context</c> as text for people and models. Playbook entries come first, one per line and best first. Their format
-    /// matches the one that was used to count the context's tokens. Each example run follows with its input, steps and output.
+    /// Formats the result of <c>learning.context</c> as text for people and models. Playbook entries come first, one per line and best first. They are printed
+    /// in the same format that was used to count the context's tokens. Each example run follows with its input, steps and output.
     /// </summary>
     internal static string FormatContext(JsonObject context)
     {

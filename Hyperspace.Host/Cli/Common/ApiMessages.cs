@@ -59,7 +59,7 @@ internal static partial class ApiMessages
 
     /// <summary>
     /// Replaces API method and parameter names in a message with the matching commands and options. Names that the user typed are left unchanged. For example,
-    /// the user may have typed <c>memory.list</c> as the name of a tool, although it is also an API method.
+    /// if the user asked for a tool named <c>memory.list</c>, that name is kept even though an API method has the same name.
     /// </summary>
     public static string Translate(ParseResult parsed, string message)
     {

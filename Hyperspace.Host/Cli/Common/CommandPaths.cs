@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Returns the names by which users run a command.</summary>
+/// <summary>Extension methods that return a command's full name.</summary>
 internal static class CommandPaths
 {
     /// <summary>Returns a command's name with the names of its parents, such as <c>task run</c>, or an empty string for the root command.</summary>

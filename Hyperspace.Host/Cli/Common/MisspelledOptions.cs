@@ -5,8 +5,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>
-/// Reports misspelled options, which the parser would otherwise accept as ordinary arguments. Without this check, a typo such as <c>--dryrun</c> could be added
-/// to a playbook as a lesson. Everything after <c>--</c> is accepted as an argument.
+/// Reports misspelled options, which the parser would otherwise accept as ordinary arguments. Without this check, a typo such as <c>--dryrun</c> could be
+/// mistaken for the text of a lesson and added to a playbook. Everything after <c>--</c> is accepted as an argument.
 /// </summary>
 internal static partial class MisspelledOptions
 {

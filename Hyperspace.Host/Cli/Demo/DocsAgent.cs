@@ -95,8 +95,8 @@ internal sealed class DocsAgent(ChildPeer peer)
     }
 
     /// <summary>
-    /// Copies the parameters from the best example run that used the tool, and replaces that run's question with the current one. Returns null if there is no
-    /// such run.
+    /// Returns tool parameters copied from the best example run that used the tool. The example's question is replaced with the current question. Returns null
+    /// if there is no such run.
     /// </summary>
     private static JsonObject? FromExemplar(JsonArray exemplars, Question question, JsonNode tool)
     {
@@ -120,7 +120,7 @@ internal sealed class DocsAgent(ChildPeer peer)
 
     /// <summary>
     /// Generates sets of parameters to try, based on the tool's schema. The first set uses the question as the value of every required parameter. Each later
-    /// set also includes one optional enum parameter, with a value other than its default.
+    /// set additionally gives one optional enum parameter a non-default value.
     /// </summary>
     private static IEnumerable<JsonObject> FromSchema(Question question, JsonNode tool)
     {

@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
 /// Implements the DHT commands of <c>hyperspace net</c>. A record key is given as text or base64. A provider key is a SHA-256 multihash. A command can supply
-/// either the multihash in base64 or a text from which the multihash is computed.
+/// that multihash in base64, or supply text to be hashed.
 /// </summary>
 internal sealed class NetDhtCommands(IContentRouting routing)
 {

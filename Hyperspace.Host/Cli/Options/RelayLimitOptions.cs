@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Relay;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The <c>start</c> options that limit the resources that a relay provides to other peers.</summary>
+/// <summary>The options of the <c>start</c> command that limit how much a relay may be used by other peers.</summary>
 internal sealed class RelayLimitOptions
 {
     private static readonly RelayServiceOptions Default = new();

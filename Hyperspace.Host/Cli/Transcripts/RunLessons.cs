@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Extracts playbook lessons from a run. A lesson is found when a tool call fails, but succeeds with the same input after a different tool was called. Failed
-/// shell commands are ignored, because there is nothing to learn from a test that passes after the code was edited.
+/// Extracts playbook lessons from a run. It looks for a tool call that fails, then a call to a different tool, then a successful retry with the same input.
+/// Failed shell commands are ignored, because there is nothing to learn from a test that passes after the code was edited.
 /// </summary>
 internal static class RunLessons
 {

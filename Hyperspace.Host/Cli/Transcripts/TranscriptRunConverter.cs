@@ -133,9 +133,8 @@ internal static partial class TranscriptRunConverter
     }
 
     /// <summary>
-    /// Redacts text and then truncates it. Truncating first could cut a name in half, and the remaining half would escape redaction but could still identify
-    /// someone. If the text is long, only its beginning is scanned for names. The last characters of that beginning are discarded, because they may contain a
-    /// partial name.
+    /// Redacts text and then truncates it. Truncating first could cut a name in half. The remaining half would escape redaction but could still identify
+    /// someone. For a long text, only a prefix is scanned for names. The end of that prefix is then discarded, because it may contain a partial name.
     /// </summary>
     private static string RedactAndTruncate(string text, PersonalDataRedactor details, int length)
     {

@@ -5,8 +5,8 @@ using OpenTelemetry.Trace;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Decides which new traces this process records, up to a rate limit. An outgoing request never starts a new trace. Such a request lacks a parent span only if
-/// it belongs to background work or to a call that was not sampled.
+/// Decides which new traces this process records, up to a rate limit. An outgoing request never starts a new trace. If such a request has no parent span, it
+/// belongs to background work or to a call that was deliberately not traced.
 /// </summary>
 internal sealed class RateLimitingSampler(TraceRateLimiter rate) : Sampler
 {

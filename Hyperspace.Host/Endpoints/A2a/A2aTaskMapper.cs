@@ -31,8 +31,8 @@ internal static class A2aTaskMapper
     public static JsonObject? GetOriginalMessage(TaskView task) => ParseContext(task)?["message"] as JsonObject;
 
     /// <summary>
-    /// Returns the question that a task's worker (the agent that runs the task) has asked, or null if the worker needs no more input. The result holds the
-    /// worker's id, the worker's own id for the task, and the question text.
+    /// Returns the question that the agent running a task has asked, or null if the agent needs no more input. The result holds the agent's id, the id that the
+    /// agent assigned to the task, and the question text.
     /// </summary>
     public static (ToolId Worker, string TaskId, string Text)? GetInputRequest(TaskView task)
     {

@@ -5,8 +5,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
-/// Converts A2A 0.3 JSON-RPC requests to A2A 1.0, and 1.0 responses back to 0.3. Only 0.3 method names contain a slash, so the name alone identifies the
-/// version.
+/// Converts A2A 0.3 JSON-RPC requests to A2A 1.0, and 1.0 responses back to 0.3. The version is detected from the method name, because only 0.3 method names
+/// contain a slash.
 /// </summary>
 internal static class A2aV03Adapter
 {

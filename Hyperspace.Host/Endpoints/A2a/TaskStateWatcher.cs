@@ -41,9 +41,9 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
     }
 
     /// <summary>
-    /// Adds the text reply of the agent that ran a task to the task's state, as the last progress message. An agent can reply with both text and data, and A2A
-    /// can carry both. A task's output holds only the data in that case, so the text is read from the trace of the task's session. Long text is truncated in
-    /// that trace.
+    /// Adds the agent's text reply to a task's state, as the last progress message. An agent can reply with both text and structured data, and A2A can carry
+    /// both. In that case, the task's output holds only the data, so the text is read from the calls recorded in the task's session. Long text is truncated in
+    /// those records.
     /// </summary>
     public async Task<TaskView> WithWorkerTextAsync(TaskView task, CancellationToken cancellationToken)
     {

@@ -55,7 +55,7 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     public async Task<JsonNode?> GetAsync(IReadOnlyList<string> space, string? key, CancellationToken cancellationToken) =>
         (await ListAsync(GetSessionId(space, RequireKey(key)), 1, cancellationToken)).Select(found => found.Item).FirstOrDefault();
 
-    /// <summary>Deletes an item. Succeeds if the item does not exist.</summary>
+    /// <summary>Deletes an item. Succeeds even if the item does not exist.</summary>
     public async Task<JsonNode?> DeleteAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var session = GetSessionId(ParseNamespace(body.FindMember("namespace")), RequireKey(body.FindString("key")));

@@ -147,7 +147,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             state.After(run)
         );
 
-    /// <summary>Returns a thread's recent runs, oldest first. Runs that ended before a client last wrote the thread's state are excluded.</summary>
+    /// <summary>Returns a thread's recent runs, oldest first. A run is excluded if a client overwrote the thread's state after the run ended.</summary>
     public async Task<IReadOnlyList<TaskView>> GetRunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
         await Task.WhenAll(
             FilterByThread(thread, entries)

@@ -71,7 +71,7 @@ internal static class RunEvents
         return AssignSequences(run, run.EndedAt!.Value, FirstEndEventIndex, events);
     }
 
-    /// <summary>Returns the highest sequence number that the run's events can have, or null if the run is still active.</summary>
+    /// <summary>Returns the highest sequence number that an event of the run can have, or null if the run is still active.</summary>
     public static long? GetLastSequence(TaskView run) => run.EndedAt is { } end ? GetSequence(end, (int)SequencesPerMillisecond - 1) : null;
 
     /// <summary>Returns a run's status name as used in lifecycle events.</summary>

@@ -16,14 +16,14 @@ internal static class ThreadLimits
     public const int MaxRuns = 200;
 
     /// <summary>
-    /// The maximum number of deleted runs whose ids are remembered, so that those runs stay hidden from clients. This limit equals the number of tasks that a
-    /// peer retains.
+    /// The maximum number of deleted runs that are remembered in order to hide them from clients. Each run is a task, so the limit equals the number of tasks
+    /// that a peer retains.
     /// </summary>
     public const int MaxDeletedRuns = 10_000;
 
     /// <summary>
-    /// The maximum number of memory notes that are scanned when a client searches the Agent Protocol store without a query. Each item in that store is saved as
-    /// a note. Only this peer's newest notes are scanned.
+    /// The maximum number of memory notes that are scanned when a client searches the Agent Protocol store without a query. The store saves each of its items
+    /// as a note, and the scan covers only this peer's newest notes.
     /// </summary>
     public const int MaxScannedNotes = 10_000;
 }

@@ -27,7 +27,7 @@ internal sealed record StoredThread(
     IReadOnlyDictionary<string, string> Values
 )
 {
-    /// <summary>The thread's state as of the last client write.</summary>
+    /// <summary>The thread's messages and data as a client last wrote them.</summary>
     public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values));
 }
 

@@ -26,8 +26,8 @@ internal static class DashboardEndpoint
     private static readonly TimeSpan AssetCacheDuration = TimeSpan.FromDays(365);
 
     /// <summary>
-    /// Registers dashboard authentication. Login sessions are valid only until this process exits. Otherwise, a page that is left open would send working
-    /// credentials to whichever process takes over the port.
+    /// Registers dashboard authentication. Login sessions are valid only until this process exits. If they lasted longer, a page left open would send valid
+    /// credentials to the next process that listens on the same port.
     /// </summary>
     public static IServiceCollection AddDashboard(this IServiceCollection services) =>
         services.AddSingleton(s => new DashboardAuthenticator(

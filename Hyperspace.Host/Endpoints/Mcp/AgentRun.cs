@@ -16,7 +16,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="api">The peer's API.</param>
 internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
 {
-    /// <summary>The maximum number of tools that a run caches. The same limit applies separately to cached idempotency keys.</summary>
+    /// <summary>The maximum number of discovered tools that an agent's run caches. The same limit applies separately to cached idempotency keys.</summary>
     private const int MaxCachedEntries = 256;
 
     private readonly SemaphoreSlim _gate = new(1);

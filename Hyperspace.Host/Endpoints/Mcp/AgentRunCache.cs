@@ -4,7 +4,9 @@ using Microsoft.Extensions.Caching.Memory;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>A cache of the agents' MCP runs on this peer. If an agent uses the ID of an evicted run, the run is rebuilt from its sessions.</summary>
+/// <summary>
+/// A cache of the runs that agents perform on this peer over MCP. If an agent uses the ID of an evicted run, the run is rebuilt from its sessions.
+/// </summary>
 /// <param name="api">The peer's API.</param>
 internal sealed class AgentRunCache(IHyperspaceApi api) : IDisposable
 {

@@ -42,7 +42,7 @@ internal abstract class AgentTool : McpServerTool
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
         await ExecuteAsync(request, CallAsync, cancellationToken);
 
-    /// <summary>Executes a tool call as part of the agent's run, and converts exceptions to error results.</summary>
+    /// <summary>Executes a tool call within the agent's run. Exceptions are converted to error results.</summary>
     protected async Task<CallToolResult> ExecuteAsync(
         RequestContext<CallToolRequestParams> request,
         Func<AgentRun, JsonElement, CancellationToken, Task<CallToolResult>> execute,
@@ -96,7 +96,8 @@ internal abstract class AgentTool : McpServerTool
     protected abstract Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Returns the progress message for a long-running call. No call needs to be specified, because each instance of this class handles only one request.
+    /// Returns the progress message for a long-running call. The method has no parameter to identify the call, because each instance of this class handles only
+    /// one.
     /// </summary>
     protected virtual Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) => Task.FromResult("The call is in progress.");
 

@@ -29,7 +29,8 @@ internal static class McpEndpoint
     public const string BudgetHeader = "Hyperspace-Budget";
 
     /// <summary>
-    /// The header that lists the network tools to expose as separate MCP tools, as comma-separated PEER/NAME or PEER/NAME#FINGERPRINT values.
+    /// The HTTP header that lists the network tools to expose as separate MCP tools. Its value is a comma-separated list of PEER/NAME or PEER/NAME#FINGERPRINT
+    /// entries.
     /// </summary>
     public const string PinHeader = "Hyperspace-Pin";
 

@@ -77,7 +77,7 @@ internal abstract class RejectingSerializer(ExtendedActorSystem system) : Serial
 /// <summary>Disables Akka's JSON serializer, which can instantiate any type by name.</summary>
 internal sealed class DisabledJsonSerializer : RejectingSerializer
 {
-    /// <summary>Creates the serializer. The constructor accepts settings because Akka passes it those of the built-in JSON serializer.</summary>
+    /// <summary>Creates the serializer. The settings are unused. Akka passes them in because they configure its built-in JSON serializer.</summary>
     public DisabledJsonSerializer(ExtendedActorSystem system, Config settings)
         : base(system) => _ = settings;
 

@@ -69,7 +69,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
         /// <summary>The follower that runs the call, or null if the call runs in this process.</summary>
         public StandbyProcess? Process { get; private set; } = process;
 
-        /// <summary>Moves the call back to this process after the selected follower process refused to run it.</summary>
+        /// <summary>Reassigns a tool call to this process, because the follower process that was selected refused to run the call.</summary>
         public void ComeBack()
         {
             lock (all._gate)
