@@ -22,11 +22,11 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
 
     private readonly IActorRef _followed;
     private readonly ISwitch _network;
-    private readonly IExperienceStore _store;
+    private readonly ITrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private IDisposable? _peerSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, ISwitch network, IExperienceStore store)
+    public LearningActor(IActorRef taskTypes, IActorRef followed, ISwitch network, ITrajectoryStore store)
     {
         _followed = followed;
         _network = network;

@@ -32,7 +32,7 @@ public static class LearningExtensions
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
     {
         // Created together with the first shard region. LearningActor reads unfinished runs from this store.
-        ExperienceStore? store = null;
+        TrajectoryStore? store = null;
         return builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
             .WithEntities<TaskTypes>(
@@ -42,13 +42,13 @@ public static class LearningExtensions
                     var options = resolver.GetService<PeerOptions>();
                     var identity = resolver.GetService<PeerIdentity>();
                     var trust = resolver.GetService<ITrust>();
-                    store = new ExperienceStore(
+                    store = new TrajectoryStore(
                         options.DataDirectory,
                         identity.PeerId.ToString(),
                         options.Learning.Experience,
                         resolver.GetService<ILoggerFactory>().CreateLogger("learning"),
                         trust is null ? null : author => trust.GetWeight(author) > 0,
-                        ExperienceFile.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(ExperienceStore)))
+                        ExperienceFile.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(TrajectoryStore)))
                     );
                     system.CloseAfterTermination(() => store.DisposeAsync().AsTask().GetAwaiter().GetResult());
                     var rpc = resolver.GetService<IRpc>();

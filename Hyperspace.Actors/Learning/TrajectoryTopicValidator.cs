@@ -64,7 +64,7 @@ public static class TrajectoryTopicValidator
         }
         else if (envelope.Type == EnvelopeTypes.ExemplarCredits)
         {
-            CreditRecord.Read(envelope, taskType, out refusal);
+            ExemplarCreditRecord.Read(envelope, taskType, out refusal);
         }
         else
         {

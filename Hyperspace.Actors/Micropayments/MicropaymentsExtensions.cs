@@ -46,7 +46,7 @@ public static class MicropaymentsExtensions
                     new ChannelRpc(
                         registry.Get<ActorKeys.PayeeChannels>(),
                         registry.Get<ActorKeys.Channels>(),
-                        MutualCredit.GetAllTerms(identity, options),
+                        AcceptedPaymentTerms.GetAllTerms(identity, options),
                         identity,
                         options.RefundsFailedCalls,
                         resolver.GetService<TimeProvider>()
@@ -90,7 +90,7 @@ public static class MicropaymentsExtensions
                     var identity = resolver.GetService<PeerIdentity>();
                     var payee = new PayeeContext(
                         new(identity.PeerId.ToString()),
-                        MutualCredit.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
+                        AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
                         resolver.GetService<IChains>(),
                         new EscrowTransactions(registry, resolver.GetService<IChains>(), identity.Wallet)
                     );

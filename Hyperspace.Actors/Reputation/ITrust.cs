@@ -32,5 +32,5 @@ internal interface ITrust
     double GetReputation(string peerId);
 
     /// <summary>Returns true if there is a record of failed calls to the peer, negative ratings of it, or false claims by it.</summary>
-    bool HasNegativeEvidence(string peerId) => GetReputation(peerId) != ReputationThreshold.Unknown;
+    bool HasNegativeEvidence(string peerId) => GetReputation(peerId) != MinReputationFilter.Unknown;
 }

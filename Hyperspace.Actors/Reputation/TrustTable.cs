@@ -94,7 +94,7 @@ internal sealed class TrustTable
     public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
 
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
-    public double GetReputation(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : ReputationThreshold.Unknown;
+    public double GetReputation(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : MinReputationFilter.Unknown;
 
     /// <summary>Returns true if there is a record of failed calls to the peer, negative ratings of it, or false claims by it.</summary>
     public bool HasNegativeEvidence(string peerId) => _rows.TryGetValue(peerId, out var row) && row.HasNegativeEvidence;
@@ -124,6 +124,6 @@ internal sealed class TrustTable
         var reputation = (sum.For + 1) / (sum.Count + 2);
 
         // Exactly 0.5 is reserved for unknown peers.
-        return (sum.Count > 0 && reputation == ReputationThreshold.Unknown ? Math.BitDecrement(reputation) : reputation, sum.Against > 0);
+        return (sum.Count > 0 && reputation == MinReputationFilter.Unknown ? Math.BitDecrement(reputation) : reputation, sum.Against > 0);
     }
 }

@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Tasks;
 /// Executes the steps of a task. For each attempt at a step, the executor selects a worker and calls it. The call has an idempotency key that is unique to the
 /// attempt, so repeating the call never runs the work twice.
 /// </summary>
-internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
+internal sealed class StepExecutor(TaskServices services, WorkerSelector workers)
 {
     /// <summary>
     /// The maximum duration of one tool call. If a step takes longer, the call is repeated with the same idempotency key to keep waiting for the result.

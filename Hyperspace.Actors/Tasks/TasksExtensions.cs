@@ -52,7 +52,7 @@ public static class TasksExtensions
                         registry,
                         services.Time
                     );
-                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSearch(services, network)));
+                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSelector(services, network)));
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)

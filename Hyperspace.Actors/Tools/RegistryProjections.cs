@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Tools;
 /// <param name="updateReadCopies">Copies the catalog to the cluster members, or null if there is no cluster.</param>
 /// <param name="feed">Feeds this peer's capabilities to the matrix.</param>
 /// <param name="publisher">The actor that publishes the capability record, or null on a light peer, which offers no tools.</param>
-internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateReadCopies, CapabilityFeed feed, IActorRef? publisher)
+internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateReadCopies, SearchIndexFeed feed, IActorRef? publisher)
 {
     /// <summary>Whether other peers can discover and call this peer's tools.</summary>
     public bool CanPublish => publisher is not null;

@@ -78,17 +78,17 @@ internal sealed class ToolRegistryActor : JournaledActor
     private string GetToolName(string tool) =>
         tool.StartsWith($"{_catalog.Self}/", StringComparison.Ordinal) ? tool[(tool.IndexOf('/', StringComparison.Ordinal) + 1)..] : tool;
 
-    private string GetToolId(string name) => ToolValidation.CreateId(_catalog.Self, name).Value;
+    private string GetToolId(string name) => ToolDefinitionValidation.CreateId(_catalog.Self, name).Value;
 
     private ToolRegistered CreateRegisteredReply(IReadOnlyList<string> names) => new(GetToolId(names[0]));
 
     private ToolList List() =>
         new([
             .. _state.Tools.Values.Select(t => new DiscoveredTool(
-                ToolValidation.CreateId(_catalog.Self, t.Definition.Name),
+                ToolDefinitionValidation.CreateId(_catalog.Self, t.Definition.Name),
                 t.Definition,
                 _catalog.Self.ToString(),
-                ReputationThreshold.Unknown,
+                MinReputationFilter.Unknown,
                 1,
                 DiscoveryTiers.Registry
             )),

@@ -137,7 +137,7 @@ public static class ToolsExtensions
         var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.GetLocalTools() };
         PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
-        var feed = new CapabilityFeed(matrix, peer.Identity.PeerId, peer.Time);
+        var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId, peer.Time);
         var store = new CapabilityStore(peer.Time, feed.Others);
         var fetcher = new CapabilityFetcher(peer, store);
         var localRecord = new OwnRecord(peer, catalog);
@@ -169,7 +169,7 @@ public static class ToolsExtensions
         var cards = new AgentCardResolver(peer, catalog, fetcher, store);
         registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "tools"));
 
-        var responseBudget = new ResponseBudget();
+        var responseBudget = new UnsentResponseLimiter();
         var calls = new InboundToolCalls(peer, catalog, system.Report, callLog);
         var handler = ToolInvokeHandler.Create(calls, registry, outcomes, responseBudget, peer.Time, log);
         if (cluster is not null)
@@ -188,16 +188,18 @@ public static class ToolsExtensions
         {
             var key = ChallengeKey.LoadOrCreate(peer.Options.DataDirectory);
             var chargeVerifier = new ChargeVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, peer.Time, RandomNumberGenerator.GetBytes);
-            var sessions = new SessionSeller(
+            var sessions = new HttpStreamSeller(
                 calls,
-                new SessionVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, RandomNumberGenerator.GetBytes),
+                new MppSessionVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, RandomNumberGenerator.GetBytes),
                 registry,
                 peer.Time
             );
             var funds = new PayerBalanceCache(resolver.GetService<IChains>(), peer.Time);
             resolver
                 .GetService<ToolSales>()
-                .SetSeller(new ToolSeller(calls, catalog, chargeVerifier, sessions, funds, registry, outcomes, handler.PaidRuns, responseBudget, peer.Time));
+                .SetSeller(
+                    new HttpToolSeller(calls, catalog, chargeVerifier, sessions, funds, registry, outcomes, handler.PaidRuns, responseBudget, peer.Time)
+                );
         }
 
         CoordinatedShutdown

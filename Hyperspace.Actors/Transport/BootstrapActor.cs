@@ -26,7 +26,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private readonly ILogger _logger;
     private BootstrapBackoff _backoff = BootstrapBackoff.Initial;
     private RecentPeers _knownPeers = RecentPeers.None;
-    private FailedDials _failed = FailedDials.None;
+    private DialLogThrottle _failed = DialLogThrottle.None;
     private NetworkAddressChangedEventHandler? _onAddressChanged;
     private IDisposable? _observation;
 

@@ -96,7 +96,7 @@ internal sealed class LearnPeer : IAsyncDisposable
     }
 
     /// <summary>Returns the name under which a tool from the data set is registered.</summary>
-    public static string GetToolName(string tool) => ToolValidation.SanitizeName(tool);
+    public static string GetToolName(string tool) => ToolDefinitionValidation.SanitizeName(tool);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
     public async Task<Capability?> GetTopRankedAsync(string query, CancellationToken cancellationToken) =>

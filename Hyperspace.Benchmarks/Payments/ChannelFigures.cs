@@ -121,7 +121,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
     public async Task<double> MeasureBareCallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
     {
         var tool = await OfferSearchAsync(price, cancellationToken);
-        var (provider, name) = ToolValidation.ParseId(tool)!.Value;
+        var (provider, name) = ToolDefinitionValidation.ParseId(tool)!.Value;
         var (rpc, channels) = (
             _payer.Services.GetRequiredService<IRpc>(),
             _payer.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.PayerChannels>()

@@ -74,7 +74,7 @@ internal static class RoutingSimulation
     private static (double First, double Last) SimulateRun(Rule rule, int agents, double dishonestShare, Random random)
     {
         var skill = Enumerable.Range(0, agents).Select(_ => 0.2 + (0.6 * random.NextDouble())).ToArray();
-        var (all, local) = (new WorkerStats[agents], new Dictionary<(int Asker, int Agent), WorkerStats>());
+        var (all, local) = (new WorkerStats[agents], new Dictionary<(int Caller, int Agent), WorkerStats>());
         var (first, last) = (0, 0);
         for (var task = 0; task < Tasks; task++)
         {

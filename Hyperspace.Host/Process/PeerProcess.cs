@@ -74,7 +74,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     public Uri? PayUrl => _pay?.Url;
 
     /// <summary>The address at which other actor systems reach the peer, or null if remoting is disabled.</summary>
-    public string? RemoteAddress => _app.Services.GetRequiredService<RemoteAccess>().Address;
+    public string? RemoteAddress => _app.Services.GetRequiredService<AkkaRemoteServer>().Address;
 
     /// <summary>Whether the peer stopped because another process became the leader.</summary>
     public bool HasLostLeadership => _database is { LeaseLost.IsCompleted: true };
@@ -286,8 +286,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddSingleton<PeerDiagnosis>();
         builder.Services.AddSingleton<NodeMethods>();
         builder.Services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
-        builder.Services.AddSingleton<RemoteAccess>();
-        builder.Services.AddHostedService(s => s.GetRequiredService<RemoteAccess>());
+        builder.Services.AddSingleton<AkkaRemoteServer>();
+        builder.Services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());
         builder.Services.AddDashboard();
         builder.Services.AddMcpEndpoint();
         builder.Services.AddA2aEndpoint();

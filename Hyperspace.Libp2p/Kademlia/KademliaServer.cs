@@ -43,7 +43,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         );
 
     /// <summary>The tracker of peers that returned invalid records.</summary>
-    public OffenseTracker Offenses { get; } = new(options.MaxOffenses, options.BanDuration, KademliaLimits.MaxOffenders);
+    public InvalidRecordBans Offenses { get; } = new(options.MaxOffenses, options.BanDuration, KademliaLimits.MaxOffenders);
 
     /// <summary>The stored records.</summary>
     public ValueStore Records { get; } =

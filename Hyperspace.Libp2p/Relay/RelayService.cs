@@ -28,7 +28,7 @@ public sealed class RelayService
     private readonly RelayServiceOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly RelayTable _table;
+    private readonly RelayAdmission _table;
 
     /// <summary>Creates the service and registers the HOP protocol handler on <paramref name="peers"/>.</summary>
     /// <param name="peers">The switch.</param>
@@ -45,7 +45,7 @@ public sealed class RelayService
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(_options.BufferSize);
         _time = time ?? TimeProvider.System;
         _logger = logger ?? NullLogger<RelayService>.Instance;
-        _table = new RelayTable(_options);
+        _table = new RelayAdmission(_options);
         peers.Handle(RelayMessages.HopProtocol, ServeAsync, _options.MaxCircuitsPerPeer + MaxRequestStreams, runOnLimited: false);
     }
 

@@ -104,13 +104,13 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
     [Fact]
     public async Task First_call_after_a_restore_is_not_charged_without_running()
     {
-        var dearer = await RegisterAsync(0.02m);
+        var higher = await RegisterAsync(0.02m);
         await BuyAsync();
         await BackUpAsync();
         await BuyAsync();
         await BuyAsync();
         await RestoreAsync();
-        await BuyAsync(dearer);
+        await BuyAsync(higher);
         Assert.Equal(0.05m, Assert.Single(await GetConsistentChannelsAsync())["accepted"]!.GetValue<decimal>());
     }
 

@@ -92,8 +92,8 @@ public class ChainStateTests
         var signed = history.Journal.OfType<ChainEvents.Signed>().ToList();
         Assert.Single(signed.Select(s => s.Nonce).Distinct());
         Assert.InRange(signed.Count, 10, 25);
-        Assert.All(signed.Skip(1).Zip(signed, (dearer, before) => (dearer, before)), p =>
-            Assert.True(p.dearer.MaxFee * 10 >= p.before.MaxFee * 11 && p.dearer.PriorityFee * 10 >= p.before.PriorityFee * 11)
+        Assert.All(signed.Skip(1).Zip(signed, (higher, before) => (higher, before)), p =>
+            Assert.True(p.higher.MaxFee * 10 >= p.before.MaxFee * 11 && p.higher.PriorityFee * 10 >= p.before.PriorityFee * 11)
         );
         history.Finish();
     }
@@ -198,7 +198,7 @@ public class ChainStateTests
             switch (_random.Next(12))
             {
                 case 0 or 1:
-                    Submit(anew: false);
+                    Submit(isNew: false);
                     break;
                 case 2 or 3 or 4:
                     Round(crash: _random.Next(4), lost: _random.Next(4));
@@ -226,9 +226,9 @@ public class ChainStateTests
             Check();
         }
 
-        public void Submit(bool anew = true)
+        public void Submit(bool isNew = true)
         {
-            var id = !anew && _submitted > 0 && _random.Next(4) == 0 ? _random.Next(_submitted) : _submitted++;
+            var id = !isNew && _submitted > 0 && _random.Next(4) == 0 ? _random.Next(_submitted) : _submitted++;
             var submit = new ChainCommands.Submit(
                 $"intent-{id}",
                 SingleChain.Id,

@@ -207,14 +207,14 @@ public class ClusterMemberTests(PostgresServer server)
     public async Task Process_with_a_different_build_or_settings_does_not_join_and_reports_why()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
-        var (older, dearer) = (
+        var (older, higher) = (
             cluster.StartMember(shown: entry => entry with { BuildDigest = "0" }),
             cluster.StartMember(options => options with { MaxCreditMicro = 1 })
         );
         var far = cluster.StartMember(shown: entry => entry with { Address = entry.Address.Replace("127.0.0.1", "192.0.2.1", StringComparison.Ordinal) });
-        await Eventually.TrueAsync(() => older.JoinProblem is not null && dearer.JoinProblem is not null && far.JoinProblem is not null);
+        await Eventually.TrueAsync(() => older.JoinProblem is not null && higher.JoinProblem is not null && far.JoinProblem is not null);
         Assert.Contains("a different build", older.JoinProblem, StringComparison.Ordinal);
-        Assert.Contains("--max-credit", dearer.JoinProblem, StringComparison.Ordinal);
+        Assert.Contains("--max-credit", higher.JoinProblem, StringComparison.Ordinal);
         Assert.Contains("--cluster-listen", far.JoinProblem, StringComparison.Ordinal);
         Assert.Single(Akka.Cluster.Cluster.Get(cluster.Gateway.System).State.Members);
     }

@@ -82,7 +82,7 @@ public sealed class HealthTests : LongTimeoutTestKit, IAsyncLifetime
             return name switch
             {
                 "tools" => new HealthProbeResult("Two servers are lost."),
-                "ledger" => new Refusal(ErrorCodes.JournalFailed, "It starts anew."),
+                "ledger" => new Refusal(ErrorCodes.JournalFailed, "The ledger is restarting."),
                 "matrix" => null,
                 "sessions" => new Refusal(ErrorCodes.SessionNotFound, "There is none."),
                 _ => new HealthProbeResult(),
@@ -111,7 +111,7 @@ public sealed class HealthTests : LongTimeoutTestKit, IAsyncLifetime
         Assert.Equal("down", looks[0].Status);
         Assert.False(PeerHealth.IsUp(looks[0]));
         Assert.Equal(
-            ["ledger: down, It starts anew.", "matrix: down, The health check timed out after 1 s.", "tools: degraded, Two servers are lost."],
+            ["ledger: down, The ledger is restarting.", "matrix: down, The health check timed out after 1 s.", "tools: degraded, Two servers are lost."],
             looks[0].Parts!.Where(part => part.Value.Reason is not null).Select(part => $"{part.Key}: {part.Value.Status}, {part.Value.Reason}").Order()
         );
     }

@@ -67,7 +67,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
         _moving = await OpenAsync(Mover, ChannelPair.Payee);
         await OpenAsync(Payee, payee);
 
-        var own = MutualCredit.GetAllTerms(identity, options)[^1];
+        var own = AcceptedPaymentTerms.GetAllTerms(identity, options)[^1];
         var pay = new PayerChannelCommands.Pay(new ChannelKey(identity.PeerId.ToString(), Currency.Usdc), "r", Amount.MicroUsdc(1), own, identity.Binding);
         var terms = PayerChannelState.Propose(pay, ChannelPair.Payer.Wallet.Address.Span, new byte[32], DepositMicro).Terms;
         _earning = new PayeeChannelCommands.Open(ChannelIds.ToId(ChannelIds.Compute(terms)), ChannelPair.PayerId, terms, ChannelPair.Payer.Binding);
@@ -100,7 +100,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
         return ChannelIds.ToId(ChannelIds.Compute(proposed!.Terms));
     }
 
-    private PaymentTerms TermsOf(PeerIdentity paid) => MutualCredit.GetTerms(paid, options);
+    private PaymentTerms TermsOf(PeerIdentity paid) => AcceptedPaymentTerms.GetTerms(paid, options);
 
     private PayerChannelCommands.Pay Pay(string request) =>
         new(new ChannelKey(Payee, Currency.Usdc), request, Amount.MicroUsdc(1), TermsOf(payee), payee.Binding);

@@ -103,7 +103,7 @@ public class LearningJournalTests
     public void Credits_in_a_stored_envelope_are_read_as_signed()
     {
         var kept = (EnvelopeKept)LearningJournal.Format.FromBytes("envelope-kept:1", Convert.FromHexString(Frozen["envelope-kept:1"].Hex));
-        var record = Assert.Single(CreditRecord.Read(LearningJournal.OpenEnvelope(kept.Envelope), Runs.TaskType, out _)!);
+        var record = Assert.Single(ExemplarCreditRecord.Read(LearningJournal.OpenEnvelope(kept.Envelope), Runs.TaskType, out _)!);
         Assert.Equal(
             (Convert.ToHexStringLower(Exemplar.Span), Runs.Author(1).PeerId.ToString(), 5UL, 4UL),
             (record.TrajectoryId, record.Author, record.Retrieved, record.Succeeded)

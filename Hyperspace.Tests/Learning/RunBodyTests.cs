@@ -113,7 +113,7 @@ public class RunBodyTests
         helper.Handle(RpcMethods.TrajectoriesBody, (_, _) => Give());
         var folder = Directory.CreateTempSubdirectory("hyperspace-bodies-").FullName;
         await using (
-            var store = new ExperienceStore(
+            var store = new TrajectoryStore(
                 folder,
                 self.LocalPeer.ToString(),
                 new Hyperspace.Actors.Configuration.ExperienceLimits(),

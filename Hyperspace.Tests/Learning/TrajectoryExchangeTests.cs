@@ -22,7 +22,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("hyperspace-exchange-").FullName;
     private readonly ConcurrentQueue<string> _wanted = new();
-    private readonly ExperienceStore _store;
+    private readonly TrajectoryStore _store;
     private readonly LoopbackNetwork.Node _neighbor;
     private readonly IActorRef _exchange;
     private readonly Akka.TestKit.TestProbe _parent;
@@ -34,7 +34,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
         var (self, time) = (network.Join(Runs.Author(1).PeerId), new Microsoft.Extensions.Time.Testing.FakeTimeProvider(Runs.Now));
         _neighbor = network.Join(Runs.Author(2).PeerId);
         _neighbor.Handle(RpcMethods.TrajectoriesSync, (call, _) => HandleSync(SetSyncRequest.Parser.ParseFrom(call.Payload.Span)));
-        _store = new ExperienceStore(_folder, self.LocalPeer.ToString(), new ExperienceLimits(), NullLogger.Instance);
+        _store = new TrajectoryStore(_folder, self.LocalPeer.ToString(), new ExperienceLimits(), NullLogger.Instance);
         _parent = CreateTestProbe();
         var services = new TrajectoryServices(
             null!,

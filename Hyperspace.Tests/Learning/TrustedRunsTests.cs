@@ -23,7 +23,7 @@ public class TrustedRunsTests
         var folder = Directory.CreateTempSubdirectory("hyperspace-trusted-").FullName;
         var trust = new SingleAuthorTrust(Runs.Author(2).PeerId.ToString());
         await using (
-            var store = new ExperienceStore(folder, peer.Identity.PeerId.ToString(), new ExperienceLimits(), NullLogger.Instance, author =>
+            var store = new TrajectoryStore(folder, peer.Identity.PeerId.ToString(), new ExperienceLimits(), NullLogger.Instance, author =>
                 trust.GetWeight(author) > 0
             )
         )

@@ -61,7 +61,7 @@ internal sealed class LearningObserver : IAsyncDisposable
 
                         break;
                     case EnvelopeTypes.ExemplarCredits:
-                        foreach (var record in CreditRecord.Read(envelope, taskType, out _)!)
+                        foreach (var record in ExemplarCreditRecord.Read(envelope, taskType, out _)!)
                         {
                             exemplars[record.TrajectoryId] = Math.Max(exemplars.GetValueOrDefault(record.TrajectoryId), record.Retrieved);
                         }

@@ -67,14 +67,14 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
     [ThoroughFact]
     public async Task Stream_priced_above_its_quote_is_not_paid_even_after_a_restart()
     {
-        var id = await streaming.OfferAsync("tell-dearer", perTokens: 2);
-        await streaming.UntilFoundAsync("tell-dearer");
+        var id = await streaming.OfferAsync("tell-repriced", perTokens: 2);
+        await streaming.UntilFoundAsync("tell-repriced");
         await _pair.Payer.DisposeAsync();
         await _pair.StartPayerAsync();
         var session = await _pair.BeginAsync(1m);
         Assert.True((await streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id)))["ok"]!.GetValue<bool>());
 
-        await streaming.OfferAsync("tell-dearer", perTokens: 1);
+        await streaming.OfferAsync("tell-repriced", perTokens: 1);
         var refused = await Assert.ThrowsAsync<CommandException>(() => streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id)));
         Assert.Equal("PRICE_CHANGED", refused.Code);
         Assert.Contains(

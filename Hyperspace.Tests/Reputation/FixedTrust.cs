@@ -13,5 +13,5 @@ internal sealed class FixedTrust(Func<string, double> weightOf) : ITrust
 
     public double GetWitnessWeight(string peerId) => weightOf(peerId);
 
-    public double GetReputation(string peerId) => ReputationThreshold.Unknown;
+    public double GetReputation(string peerId) => MinReputationFilter.Unknown;
 }

@@ -37,7 +37,7 @@ public sealed class ReputationActorTests
         Assert.Contains(before.Reasons, r => r.Kind == "calls" && r.Text.Contains("1 calls to the peer succeeded", StringComparison.Ordinal));
         Assert.Equal((1, 0, 1), (trust.GetWeight("honest"), trust.GetWeight("liar"), trust.GetWeight(Me.PeerId.ToString())));
         Assert.True(trust.Version > version);
-        Assert.True(trust.GetReputation("honest") > ReputationThreshold.Unknown);
+        Assert.True(trust.GetReputation("honest") > MinReputationFilter.Unknown);
 
         await engine.RestartAsync();
         Assert.Equivalent(before, await Get(engine, "honest"));
@@ -60,7 +60,7 @@ public sealed class ReputationActorTests
         Assert.Contains((await Get(engine, "busy")).Reasons, r => r.Text.Contains("25 calls to the peer succeeded", StringComparison.Ordinal));
         actor.Tell(new ReputationCommands.CallCompleted("busy", true));
         actor.Tell(new ReputationCommands.CallCompleted("last", false));
-        await Eventually.TrueAsync(() => engine.Services.GetRequiredService<ITrust>().GetReputation("last") < ReputationThreshold.Unknown);
+        await Eventually.TrueAsync(() => engine.Services.GetRequiredService<ITrust>().GetReputation("last") < MinReputationFilter.Unknown);
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public sealed class ReputationActorTests
         actor.Tell(new GossipBatch([new GossipReceived(Topics.Reputation, rater.PeerId.ToString(), [1, 2, 3]), Rated(rater, -1)]));
         var view = await Get(engine, Shop.PeerId.ToString());
         Assert.Contains(view.Reasons, r => r is { Kind: "ratings", Against: 0.25 });
-        Assert.True(view.Reputation < ReputationThreshold.Unknown);
+        Assert.True(view.Reputation < MinReputationFilter.Unknown);
     }
 
     [Theory]

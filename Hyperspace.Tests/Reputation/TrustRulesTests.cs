@@ -44,7 +44,7 @@ public sealed class TrustRulesTests
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("liar", 2, 30));
         Assert.Equal(Start, state.GetEvidence("liar").LieDetectedAt);
-        Assert.True(Table(state).GetReputation("liar") < ReputationThreshold.Unknown);
+        Assert.True(Table(state).GetReputation("liar") < MinReputationFilter.Unknown);
         state = After(state, Predictions, new Replay("liar", 50, 30));
         Assert.Equal(0, Table(state, TimeSpan.FromDays(30)).GetWeight("liar"));
         state = After(state, Predictions, new Replay("liar", 400, 30));
@@ -161,7 +161,7 @@ public sealed class TrustRulesTests
         Assert.True(Table(state, TrustRules.HalfLife * 6).GetReputation("bad") > 0.3);
         Assert.Equal(20, state.GetEvidence("good").PaidCalls);
         Assert.Null(state.Decide(new ReputationCommands.CallCompleted("me", true), Start));
-        Assert.Equal(ReputationThreshold.Unknown, Table(state).GetReputation("nobody"));
+        Assert.Equal(MinReputationFilter.Unknown, Table(state).GetReputation("nobody"));
     }
 
     [Fact]
@@ -170,9 +170,9 @@ public sealed class TrustRulesTests
         var state = ReputationState.Empty("me", 2);
         Assert.False(Table(state).HasNegativeEvidence("p"));
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", true), Start)!);
-        Assert.True(ReputationThreshold.MeetsMinimum(Table(state).GetReputation("p"), 0.8, Table(state).HasNegativeEvidence("p")));
+        Assert.True(MinReputationFilter.MeetsMinimum(Table(state).GetReputation("p"), 0.8, Table(state).HasNegativeEvidence("p")));
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", false), Start)!);
-        Assert.False(ReputationThreshold.MeetsMinimum(Table(state).GetReputation("p"), 0.8, Table(state).HasNegativeEvidence("p")));
+        Assert.False(MinReputationFilter.MeetsMinimum(Table(state).GetReputation("p"), 0.8, Table(state).HasNegativeEvidence("p")));
     }
 
     [Fact]
@@ -181,8 +181,8 @@ public sealed class TrustRulesTests
         var state = ReputationState.Empty("me", 2);
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", true), Start)!);
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", false), Start)!);
-        Assert.False(ReputationThreshold.MeetsMinimum(Table(state).GetReputation("p"), 0.6));
-        Assert.True(ReputationThreshold.MeetsMinimum(Table(state).GetReputation("nobody"), 0.6));
+        Assert.False(MinReputationFilter.MeetsMinimum(Table(state).GetReputation("p"), 0.6));
+        Assert.True(MinReputationFilter.MeetsMinimum(Table(state).GetReputation("nobody"), 0.6));
     }
 
     [Property]

@@ -20,7 +20,7 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        foreach (var name in new[] { "worker", "middle", "asker" })
+        foreach (var name in new[] { "worker", "middle", "caller" })
         {
             _ports[name] = PaidPair.FreePort();
             await StartAsync(name);
@@ -47,11 +47,11 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
         Thorough.Of(
             new TheoryData<string, string>
             {
-                { "asker", "first" },
+                { "caller", "first" },
                 { "middle", "second" },
                 { "worker", "second" },
             },
-            new TheoryData<string, string> { { "asker", "second" } }
+            new TheoryData<string, string> { { "caller", "second" } }
         );
 
     [ThoroughTheory]
@@ -90,9 +90,9 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
             price: 3 * Price
         );
 
-        var session = (await CallAsync("asker", "state.begin", new { budget = new { max = 1 } }))!["id"]!.GetValue<string>();
+        var session = (await CallAsync("caller", "state.begin", new { budget = new { max = 1 } }))!["id"]!.GetValue<string>();
         var begun = await CallAsync(
-            "asker",
+            "caller",
             "recursive.run",
             new
             {
@@ -115,13 +115,13 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
 
         gate.SetResult();
         var task = await Eventually.PollAsync(
-            async () => (await CallAsync("asker", "recursive.get", new { taskId = begun!["taskId"]!.GetValue<string>() }))!,
+            async () => (await CallAsync("caller", "recursive.get", new { taskId = begun!["taskId"]!.GetValue<string>() }))!,
             t => t["status"]!.GetValue<string>() != "working",
             (int)MaxWait.TotalSeconds
         );
         var parts = (await CallAsync("middle", "recursive.list", new { }))!.AsArray().Select(t => t!["taskId"]!.GetValue<string>());
         var inner = await Task.WhenAll(parts.Select(id => CallAsync("middle", "recursive.get", new { taskId = id })));
-        var trace = await CallAsync("asker", "state.get", new { sessionId = $"ses_{task["taskId"]}" });
+        var trace = await CallAsync("caller", "state.get", new { sessionId = $"ses_{task["taskId"]}" });
         var diagnostics = $"{task}\n{string.Join('\n', inner.Select(t => t!.ToJsonString()))}\n{trace}";
         Assert.True(task["output"]?.ToJsonString() == "\"x, first, second\"", diagnostics);
 
@@ -132,7 +132,7 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
         }
 
         await Eventually.PollAsync(
-            async () => (await CallAsync("asker", "state.get", new { sessionId = session }))!["budget"]!,
+            async () => (await CallAsync("caller", "state.get", new { sessionId = session }))!["budget"]!,
             budget => budget["reserved"]!.GetValue<decimal>() == 0 && budget["spent"]!.GetValue<decimal>() == (decimal)(3 * Price),
             (int)MaxWait.TotalSeconds,
             diagnostics

@@ -116,7 +116,7 @@ public class LogLineFormatterTests
     [Fact]
     public void Repeated_dial_failure_is_logged_less_often_until_its_reason_changes()
     {
-        var (address, failed, loggedAttempts) = (Multiaddr.Parse("/ip4/127.0.0.1/tcp/1"), FailedDials.None, new List<int>());
+        var (address, failed, loggedAttempts) = (Multiaddr.Parse("/ip4/127.0.0.1/tcp/1"), DialLogThrottle.None, new List<int>());
         for (var times = 1; times <= 20; times++)
         {
             (failed, var isNews) = failed.RecordFailure(address, "refused");

@@ -146,7 +146,7 @@ public class AnnouncedAgentTests
         var copied = Open(thief, [definition]);
         Assert.Equal(Open(owner, [definition]).Tools[0].Card, copied.Tools[0].Card);
         Assert.Equal(thief.PeerId, copied.Peer);
-        Assert.Equal($"{thief.PeerId}/bank", ToolValidation.CreateId(copied.Peer, copied.Tools[0].Name).Value);
+        Assert.Equal($"{thief.PeerId}/bank", ToolDefinitionValidation.CreateId(copied.Peer, copied.Tools[0].Name).Value);
     }
 
     private static PeerCapabilities Open(KeyPair keys, IEnumerable<ToolDefinition> tools)

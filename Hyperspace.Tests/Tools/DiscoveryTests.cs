@@ -136,7 +136,7 @@ public class DiscoveryTests
     {
         using var keys = KeyPair.Generate();
         var command = new ToolCommands.Discover("compare two text files", [], null, null, 10, TimeSpan.FromSeconds(1)) { MinScore = 0.9 };
-        var (plan, _) = DiscoveryPlan.Create(command, _ => ReputationThreshold.Unknown);
+        var (plan, _) = DiscoveryPlan.Create(command, _ => MinReputationFilter.Unknown);
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, FileTools);
         Assert.Matches(
             "^4 tools are known, but none matches well enough\\. The closest, (read_text|write)_file, has a score of 0\\.[0-9]+, below minScore 0\\.9\\.$",
@@ -148,7 +148,7 @@ public class DiscoveryTests
     public void Tool_keeps_the_tier_that_found_it_first_and_filters_apply()
     {
         var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], null, Amount.MicroUsdc(5), 2, TimeSpan.FromSeconds(1)), _ =>
-            ReputationThreshold.Unknown
+            MinReputationFilter.Unknown
         );
         using var keys = KeyPair.Generate();
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x") with { Price = Amount.MicroUsdc(6) }, Tool("x-1")]);
@@ -160,13 +160,13 @@ public class DiscoveryTests
     [Fact]
     public void Unrated_peer_passes_any_reputation_filter_and_is_marked_unknown()
     {
-        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => ReputationThreshold.Unknown);
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => MinReputationFilter.Unknown);
         using var keys = KeyPair.Generate();
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x")]);
-        Assert.Equal(ReputationThreshold.Unknown, Assert.Single(plan.GetBestMatches()).Reputation);
-        Assert.True(ReputationThreshold.MeetsMinimum(0.8, 0.8));
-        Assert.True(ReputationThreshold.MeetsMinimum(0.1, null));
-        Assert.False(ReputationThreshold.MeetsMinimum(0.79, 0.8));
+        Assert.Equal(MinReputationFilter.Unknown, Assert.Single(plan.GetBestMatches()).Reputation);
+        Assert.True(MinReputationFilter.MeetsMinimum(0.8, 0.8));
+        Assert.True(MinReputationFilter.MeetsMinimum(0.1, null));
+        Assert.False(MinReputationFilter.MeetsMinimum(0.79, 0.8));
     }
 
     [Fact]
@@ -194,7 +194,7 @@ public class DiscoveryTests
         Assert.Equal(
             ErrorCodes.InvalidParams,
             DiscoveryPlan
-                .Create(new ToolCommands.Discover(null, [], null, null, limit, TimeSpan.FromMilliseconds(timeoutMs)), _ => ReputationThreshold.Unknown)
+                .Create(new ToolCommands.Discover(null, [], null, null, limit, TimeSpan.FromMilliseconds(timeoutMs)), _ => MinReputationFilter.Unknown)
                 .Refusal?.Code
         );
 
@@ -202,7 +202,7 @@ public class DiscoveryTests
     public void Dht_is_queried_for_tags_names_and_words()
     {
         var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("Web-Research tool", ["Search"], null, null, 1, TimeSpan.FromSeconds(1)), _ =>
-            ReputationThreshold.Unknown
+            MinReputationFilter.Unknown
         );
         Assert.Equal(["search", "web-research", "tool", "web", "research"], plan!.GetRoutingTags());
     }
@@ -291,7 +291,7 @@ public class DiscoveryTests
         Tool("list", "列出目录中的文件"),
     ];
 
-    private static DiscoveredTool Found(ToolDefinition tool) => new(new(tool.Name), tool, "p", ReputationThreshold.Unknown, 0, DiscoveryTiers.Registry);
+    private static DiscoveredTool Found(ToolDefinition tool) => new(new(tool.Name), tool, "p", MinReputationFilter.Unknown, 0, DiscoveryTiers.Registry);
 
     private static HybridTime Stamp => new((ulong)Now.ToUnixTimeMilliseconds(), 0);
 

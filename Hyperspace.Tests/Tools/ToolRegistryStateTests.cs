@@ -80,7 +80,7 @@ public class ToolRegistryStateTests
             .Empty.Decide(Attach("x", "@scope/odd server!", "a b", "a_b", new string('n', 200) + "1", new string('n', 200) + "2"))
             .Names;
         Assert.Equal(4, names.Distinct().Count());
-        Assert.All(names, n => Assert.True(ToolValidation.IsValidName(n), n));
+        Assert.All(names, n => Assert.True(ToolDefinitionValidation.IsValidName(n), n));
     }
 
     [Fact]

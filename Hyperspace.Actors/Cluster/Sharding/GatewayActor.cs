@@ -20,7 +20,9 @@ internal static class GatewayCommands
     /// </summary>
     public sealed record FindEndedCalls(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
-    /// <summary>A message in which a cluster member sends a batch of metrics and dashboard events to the leader. See <see cref="ClusterReports"/>.</summary>
+    /// <summary>
+    /// A message in which a cluster member sends a batch of metrics and dashboard events to the leader. See <see cref="ClusterMetricsReporter"/>.
+    /// </summary>
     public sealed record Report(object[] Events) : IInternalMessage;
 }
 

@@ -26,7 +26,7 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// </summary>
     public IActorRef Gateway { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>The actor that forwards a cluster member's metrics and dashboard events to the leader. See <see cref="ClusterReports"/>.</summary>
+    /// <summary>The actor that forwards a cluster member's metrics and dashboard events to the leader. See <see cref="ClusterMetricsReporter"/>.</summary>
     public IActorRef Reporter { get; set; } = ActorRefs.Nobody;
 
     /// <summary>The calls that this process makes to other processes.</summary>

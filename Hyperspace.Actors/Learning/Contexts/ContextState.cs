@@ -27,13 +27,13 @@ internal sealed record ContextState
     public required string TaskType { get; init; }
 
     /// <summary>Every peer's signed counts of how often each example run led to success, including this peer's counts.</summary>
-    public required CreditState Credits { get; init; }
+    public required ExemplarCreditState Credits { get; init; }
 
     /// <summary>The number of contexts issued so far.</summary>
     public long IssuedCount { get; init; }
 
     /// <summary>The versions of the set of example runs.</summary>
-    public ExemplarVersions Versions { get; init; } = ExemplarVersions.Empty;
+    public ExemplarRollbackPolicy Versions { get; init; } = ExemplarRollbackPolicy.Empty;
 
     /// <summary>This peer's counts of how often each example run was shown and led to success, keyed by the run's id.</summary>
     public ImmutableSortedDictionary<string, ExemplarTally> Counters { get; init; } =
@@ -47,7 +47,8 @@ internal sealed record ContextState
     private ImmutableList<UnreflectedRun> UnreflectedRuns { get; init; } = [];
 
     /// <summary>Creates the initial state, before any agent has received lessons.</summary>
-    public static ContextState Empty(string taskType, string self) => new() { TaskType = taskType, Credits = CreditState.Empty(self, CreditLimits.Default) };
+    public static ContextState Empty(string taskType, string self) =>
+        new() { TaskType = taskType, Credits = ExemplarCreditState.Empty(self, CreditLimits.Default) };
 
     /// <summary>
     /// Checks a context id, which identifies the lessons and examples that an agent was given. Returns a refusal if the id is unknown or a run has already used
@@ -119,7 +120,7 @@ internal sealed record ContextState
         var counted = new ExemplarsCounted { Own = Versions.LocalExemplarCount + added };
         if (ReachesCheckpoint(added))
         {
-            counted.Growing.AddRange(growing().Take(ExemplarVersions.MaxExemplars * 2).Select(ToBytes));
+            counted.Growing.AddRange(growing().Take(ExemplarRollbackPolicy.MaxExemplars * 2).Select(ToBytes));
         }
 
         return counted;
@@ -196,7 +197,7 @@ internal sealed record ContextState
     /// <summary>Merges a peer's signed counts of how often example runs led to success. Returns the same instance if nothing changes.</summary>
     public ContextState Add(SignedEnvelope envelope)
     {
-        var credits = (CreditRecord.Read(envelope, TaskType, out _) ?? []).Aggregate(Credits, (state, record) => state.Merge(record));
+        var credits = (ExemplarCreditRecord.Read(envelope, TaskType, out _) ?? []).Aggregate(Credits, (state, record) => state.Merge(record));
         return ReferenceEquals(credits, Credits) ? this : this with { Credits = credits };
     }
 
@@ -207,8 +208,8 @@ internal sealed record ContextState
     public IEnumerable<ExemplarCredits> GetUnsignedCredits() =>
         Counters
             .Where(counter => Credits.FindLocal(counter.Key) is not { } signed || new ExemplarTally(signed.Retrieved, signed.Succeeded) != counter.Value)
-            .Chunk(CreditRecord.MaxPerEnvelope)
-            .Select(chunk => CreditRecord.ToWire(TaskType, chunk));
+            .Chunk(ExemplarCreditRecord.MaxPerEnvelope)
+            .Select(chunk => ExemplarCreditRecord.ToWire(TaskType, chunk));
 
     /// <summary>Creates a snapshot of the complete state. Equal states serialize to identical bytes.</summary>
     public ContextSnapshot ToSnapshot() =>
@@ -254,11 +255,11 @@ internal sealed record ContextState
             Counters = empty.Counters.AddRange(
                 snapshot.Counters.Select(counter => KeyValuePair.Create(ToId(counter.TrajectoryId), new ExemplarTally(counter.Retrieved, counter.Succeeded)))
             ),
-            Versions = new ExemplarVersions
+            Versions = new ExemplarRollbackPolicy
             {
                 LocalExemplarCount = snapshot.OwnExemplars,
                 Version = snapshot.Version,
-                Stable = ExemplarVersions.Empty.Stable.Union(snapshot.Stable.Select(ToId)),
+                Stable = ExemplarRollbackPolicy.Empty.Stable.Union(snapshot.Stable.Select(ToId)),
                 Excluded = [.. snapshot.Aside.Select(ToId)],
                 StableTally = new SegmentTally(snapshot.StableRuns, snapshot.StableSuccesses),
                 GrowingTally = new SegmentTally(snapshot.GrowingRuns, snapshot.GrowingSuccesses),

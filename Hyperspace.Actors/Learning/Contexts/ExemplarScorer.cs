@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="LocalCounters">This peer's current counters, which may be newer than its signed counters, or null to use the signed counters.</param>
 internal sealed record ExemplarScorer(
     string Self,
-    CreditState Credits,
+    ExemplarCreditState Credits,
     Func<string, double> WeightOf,
     IReadOnlyDictionary<string, ExemplarTally>? LocalCounters = null
 )

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal static class LegacyRunRecords
 {
-    /// <summary>The arguments of the original call to <see cref="IExperienceStore.RecordAsync"/>.</summary>
+    /// <summary>The arguments of the original call to <see cref="ITrajectoryStore.RecordAsync"/>.</summary>
     public sealed record RecordedRun(string TaskType, SignedEnvelope Envelope, StoredTrajectory Run, RunOrigin Origin, RunBody? Body);
 
     /// <summary>Parses a legacy record. Returns null if the run fails the current version's validation.</summary>

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// Serves full runs to other peers and fetches full runs from them by hash (RPC <c>trajectories.body</c>). This is needed because only a truncated copy of a
 /// large run is gossiped. This type is thread-safe.
 /// </summary>
-internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IExperienceStore store, TimeProvider time)
+internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITrajectoryStore store, TimeProvider time)
 {
     private const int MaxConcurrentRequests = 16;
     private const int MaxConcurrentFetches = 8;

@@ -22,7 +22,7 @@ internal enum RunPool
 
 /// <summary>
 /// A validated run that is held in memory. It contains the data needed for ranking and search. It also contains the serialized run, which is parsed on demand.
-/// The signed envelope stays in <see cref="IExperienceStore"/>.
+/// The signed envelope stays in <see cref="ITrajectoryStore"/>.
 /// </summary>
 internal sealed class StoredTrajectory
 {

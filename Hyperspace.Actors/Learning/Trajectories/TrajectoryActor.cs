@@ -11,7 +11,7 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Holds the best runs of one task type in memory (the working set, <see cref="TrajectoryState"/>). The runs are loaded from <see cref="IExperienceStore"/> at
+/// Holds the best runs of one task type in memory (the working set, <see cref="TrajectoryState"/>). The runs are loaded from <see cref="ITrajectoryStore"/> at
 /// startup. This actor records local runs and answers queries. Runs from other peers arrive through the parent actor.
 /// </summary>
 internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWithStash
@@ -52,7 +52,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     protected override void PreStart() => LoadAsync(_services.Store, _taskType).PipeTo(Self);
 
-    private static async Task<Loaded> LoadAsync(IExperienceStore store, string taskType) =>
+    private static async Task<Loaded> LoadAsync(ITrajectoryStore store, string taskType) =>
         new(
             await store.LoadAsync(taskType, TrajectoryLimits.Default).ConfigureAwait(false),
             await store.GetUnfinishedAsync(taskType).ConfigureAwait(false),

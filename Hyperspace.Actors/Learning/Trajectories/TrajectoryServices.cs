@@ -17,7 +17,7 @@ internal sealed record TrajectoryServices(
     HybridClock Clock,
     TimeProvider Time,
     SyncClient Sync,
-    IExperienceStore Store,
+    ITrajectoryStore Store,
     RunBodyService Bodies,
     TimeSpan SyncInterval,
     Random Random

@@ -40,7 +40,7 @@ internal sealed partial class CapabilityIndex
 
     private readonly MatrixStore _store;
     private readonly int _capacity;
-    private readonly ProviderShares _shares;
+    private readonly CapabilityIndexEviction _shares;
     private readonly List<string?> _ids = [];
     private readonly List<long> _expires = [];
     private readonly List<long> _writtenExpires = [];
@@ -58,7 +58,7 @@ internal sealed partial class CapabilityIndex
     /// <param name="capacity">The maximum number of capabilities.</param>
     public CapabilityIndex(MatrixStore store, string self = "", int capacity = MaxCapabilities)
     {
-        (_store, _capacity, _shares) = (store, capacity, new ProviderShares(self));
+        (_store, _capacity, _shares) = (store, capacity, new CapabilityIndexEviction(self));
         using (var reader = store.Read("SELECT number, id, expires_ms, vector FROM capabilities ORDER BY number"))
         {
             while (reader.Read())

@@ -12,7 +12,7 @@ public static class NameSearch
         }
 
         // Score the fraction of the name's words that occur in the query, because a name is short while a query may be a whole sentence.
-        var words = new QueryWords(name);
+        var words = new QueryRelevance(name);
         return words.Count == 0 ? 0 : words.Match(query, [], "").Sum() / words.Count;
     }
 }

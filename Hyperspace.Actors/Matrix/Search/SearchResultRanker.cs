@@ -118,7 +118,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     {
         var ordered = Order(GetCandidates(query, embedded), mixture);
         var (maxScore, baseline) = (GetMaxScore(ordered, mixture), GetSimilarityBaseline(embedded));
-        var words = new QueryWords(query);
+        var words = new QueryRelevance(query);
         var hits = new List<MatrixHit>();
         foreach (var scores in ordered)
         {

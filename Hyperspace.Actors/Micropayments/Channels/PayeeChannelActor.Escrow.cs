@@ -173,7 +173,7 @@ internal sealed partial class PayeeChannelActor
 
     private PaymentTerms? FindTerms(PayeeChannelCommands.OpenOnChain open) =>
         _payee.Chains?.Find(open.ChainId) is { Options: var chain } && (open.Domain == ChannelDomain.Native ? chain.Escrow : chain.LegacyEscrow) is { } escrow
-            ? MutualCredit.GetTerms(_payee.Terms[0], chain, escrow)
+            ? AcceptedPaymentTerms.GetTerms(_payee.Terms[0], chain, escrow)
             : null;
 
     private static bool IsEscrow(ChainOptions chain, ReadOnlySpan<byte> escrow) =>

@@ -50,7 +50,7 @@ internal sealed partial class PayerChannelActor
             : State.FindVoucher(send.RequestId) is { } known
                 ? known.PriceMicro == send.Amount.MicroUnits ? SendAsync(self, pay, new PayerChannelCommands.GetVoucher(send.ChannelKey, send.RequestId))
                     : Task.FromResult<Reply<PaymentStatus>>(PayerChannelState.PriceMismatch(send.RequestId))
-            : new SessionPayment(send, _registry, _payer.Time, PayAsync).RunAsync();
+            : new ManualChannelPayment(send, _registry, _payer.Time, PayAsync).RunAsync();
         sending.PipeTo(Sender, Self, success: reply => reply.ToMessage());
 
         Task<Reply<PaymentStatus>> PayAsync(string requestId)

@@ -45,7 +45,7 @@ internal sealed partial class ChargeActor
     private async Task<ChainIntentView> SubmitAsync(ChargePayment payment)
     {
         var chain = _registry.Get<ActorKeys.Chain>();
-        var reply = await chain.Ask<object>(ChargeSettlement.CreateIntent(payment), _times.SubmitTimeout);
+        var reply = await chain.Ask<object>(ChargeTransactionBuilder.CreateIntent(payment), _times.SubmitTimeout);
         if (reply is ChainIntentView { Status: ChainIntentStatus.Pending })
         {
             reply = await chain.Ask<object>(

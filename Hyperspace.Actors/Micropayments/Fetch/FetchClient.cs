@@ -71,7 +71,7 @@ internal sealed class FetchClient : IDisposable
     public Task<BufferedHttpResponse> SendAsync(HttpCall call, CancellationToken cancellationToken)
     {
         var request = CreateRequest(call);
-        request.Headers.TryAddWithoutValidation("Accept-Payment", MppChallenges.AcceptPaymentValue);
+        request.Headers.TryAddWithoutValidation("Accept-Payment", MppOffers.AcceptPaymentValue);
         return SendAsync(_unpaid, request, cancellationToken);
     }
 

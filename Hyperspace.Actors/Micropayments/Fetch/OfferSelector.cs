@@ -78,7 +78,7 @@ internal static class OfferSelector
         var offers = new List<PaymentOffer>();
         CollectErrors(reasons, () =>
         {
-            foreach (var challenge in MppChallenges.Parse(response.WwwAuthenticate))
+            foreach (var challenge in MppOffers.Parse(response.WwwAuthenticate))
             {
                 if (withAuthorization && !challenge.ContainsKey("header"))
                 {
@@ -89,7 +89,7 @@ internal static class OfferSelector
                 }
                 else
                 {
-                    CollectErrors(reasons, () => offers.Add(MppChallenges.Read(challenge, body, now)));
+                    CollectErrors(reasons, () => offers.Add(MppOffers.Read(challenge, body, now)));
                 }
             }
         });

@@ -81,7 +81,7 @@ internal sealed class StripeClient : IDisposable
     public async Task<IFetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
     {
         var signed = authorization.Signed;
-        var id = MppChallenges.GetStripeToken(signed.Credential);
+        var id = MppOffers.GetStripeToken(signed.Credential);
         using var get = new HttpRequestMessage(HttpMethod.Get, $"/v1/shared_payment/{(_options.IsTest ? "granted" : "issued")}_tokens/{id}");
         var token = await SendAsync(get, cancellationToken).ConfigureAwait(false);
         if (authorization.Outcome == FetchOutcome.Refused && !IsUsed(token) && !IsExpiredOrRevoked(token))

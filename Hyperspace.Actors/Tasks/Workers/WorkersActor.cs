@@ -84,8 +84,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             return;
         }
 
-        var (agent, name) = (Sender, WorkerSearch.GetToolName(serve.TaskType));
-        var definition = new ToolDefinition(name, serve.Description, [WorkerSearch.AgentTag, name], WorkerInput.Schema, serve.Price);
+        var (agent, name) = (Sender, WorkerSelector.GetToolName(serve.TaskType));
+        var definition = new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price);
         var register = new ToolCommands.Register(definition, new ToolProvider("agent", new JsonObject { ["taskType"] = serve.TaskType }.ToJsonString()))
         {
             IsPriceOmitted = serve.IsPriceOmitted,
@@ -127,7 +127,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             && _random.NextDouble() < TaskOffers.GetBidProbability(offer.WorkerCount)
         )
         {
-            _network.BidAsync(offer, WorkerSearch.GetToolName(offer.TaskType), price).PipeTo(Self, success: () => new IgnoredReply());
+            _network.BidAsync(offer, WorkerSelector.GetToolName(offer.TaskType), price).PipeTo(Self, success: () => new IgnoredReply());
         }
     }
 
@@ -298,14 +298,14 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void WithdrawOrphanedTools(ToolList list)
     {
-        var served = _state.Workers.Select(w => WorkerSearch.GetToolName(w.TaskType)).ToHashSet();
+        var served = _state.Workers.Select(w => WorkerSelector.GetToolName(w.TaskType)).ToHashSet();
         foreach (
             var name in list
                 .Tools.Select(t => t.Definition.Name)
-                .Where(n => n.StartsWith(WorkerSearch.NamePrefix, StringComparison.Ordinal) && !served.Contains(n))
+                .Where(n => n.StartsWith(WorkerSelector.NamePrefix, StringComparison.Ordinal) && !served.Contains(n))
         )
         {
-            WithdrawTaskType(name[WorkerSearch.NamePrefix.Length..]);
+            WithdrawTaskType(name[WorkerSelector.NamePrefix.Length..]);
         }
     }
 
@@ -318,7 +318,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
 
         _services
-            .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(WorkerSearch.GetToolName(taskType)), RegisterTimeout)
+            .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(WorkerSelector.GetToolName(taskType)), RegisterTimeout)
             .PipeTo(Self, success: _ => new IgnoredReply());
         _services.Registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Unsubscribe(Topics.Tasks(taskType)));
     }

@@ -30,7 +30,7 @@ internal sealed partial record AgentProfile(
     private const string TaskTypeTagPrefix = "task.";
 
     // Leaves room for a numeric suffix.
-    private const int MaxNameLength = ToolValidation.MaxNameLength - 8;
+    private const int MaxNameLength = ToolDefinitionValidation.MaxNameLength - 8;
 
     // Cards are embedded in other messages, so the same depth limit applies.
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = UntrustedJson.MaxDepth, AllowDuplicateProperties = false };
@@ -67,7 +67,7 @@ internal sealed partial record AgentProfile(
         return (
             new AgentProfile(
                 Truncate(InvalidNameCharacters().Replace(name, "-").Trim('-'), MaxNameLength) is { Length: > 0 } plain ? plain : "agent",
-                Truncation.ToBytes(BuildDescription(card, skills), ToolValidation.MaxDescriptionBytes),
+                Truncation.ToBytes(BuildDescription(card, skills), ToolDefinitionValidation.MaxDescriptionBytes),
                 [
                     A2aTag,
                     .. usable is null
@@ -146,7 +146,7 @@ internal sealed partial record AgentProfile(
     private static string? AsString(JsonElement element) => element.ValueKind == JsonValueKind.String ? element.GetString() : null;
 
     private static string ToTag(string text) =>
-        Truncate(InvalidTagCharacters().Replace(text.ToLowerInvariant(), "-").Trim('-'), ToolValidation.MaxCapabilityLength);
+        Truncate(InvalidTagCharacters().Replace(text.ToLowerInvariant(), "-").Trim('-'), ToolDefinitionValidation.MaxCapabilityLength);
 
     private static string Truncate(string text, int length) => text.Length <= length ? text : text[..length];
 

@@ -32,7 +32,7 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
     /// <summary>Looks up an agent's card. Returns an <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
     public async Task<Reply<AgentCardFound>> FindAsync(ToolId id)
     {
-        if (ToolValidation.ParseId(id) is not var (provider, name))
+        if (ToolDefinitionValidation.ParseId(id) is not var (provider, name))
         {
             return new Refusal(ErrorCodes.ToolNotFound, "Invalid toolId: expected {peerId}/{name}, as returned by tool.discover.");
         }

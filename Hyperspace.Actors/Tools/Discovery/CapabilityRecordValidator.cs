@@ -92,7 +92,7 @@ internal static class CapabilityQueries
             new CapabilityQuery
             {
                 Query = query.Length <= MaxQueryLength ? query : query[..MaxQueryLength],
-                Capabilities = { capabilities.Take(ToolValidation.MaxCapabilities) },
+                Capabilities = { capabilities.Take(ToolDefinitionValidation.MaxCapabilities) },
             }.ToByteArray(),
             time,
             Lifetime
@@ -108,8 +108,8 @@ internal static class CapabilityQueries
             var query = CapabilityQuery.Parser.ParseFrom(envelope.Payload.Span);
             return
                 query.Query.Length <= MaxQueryLength
-                && query.Capabilities.Count <= ToolValidation.MaxCapabilities
-                && query.Capabilities.All(ToolValidation.IsValidCapability)
+                && query.Capabilities.Count <= ToolDefinitionValidation.MaxCapabilities
+                && query.Capabilities.All(ToolDefinitionValidation.IsValidCapability)
                 ? query
                 : null;
         }

@@ -154,7 +154,7 @@ internal static class CapabilityRecords
     }
 
     /// <summary>Returns this peer's payment terms.</summary>
-    public static PaymentTerms GetPaymentTerms(PeerIdentity identity, PeerOptions options) => MutualCredit.GetTerms(identity, options);
+    public static PaymentTerms GetPaymentTerms(PeerIdentity identity, PeerOptions options) => AcceptedPaymentTerms.GetTerms(identity, options);
 
     /// <summary>Creates a signed envelope for a record.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time) =>
@@ -199,7 +199,7 @@ internal static class CapabilityRecords
                 Described =
                 [
                     .. record
-                        .Others.Select(o => ToolValidation.Normalize(new DescribedCapability(o.Type, o.Name, o.Description, [.. o.Tags])).Capability)
+                        .Others.Select(o => ToolDefinitionValidation.Normalize(new DescribedCapability(o.Type, o.Name, o.Description, [.. o.Tags])).Capability)
                         .OfType<DescribedCapability>()
                         .DistinctBy(d => d.Path),
                 ],

@@ -28,7 +28,7 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
 
     private readonly string _query = (query ?? "").Trim();
     private readonly bool _hasQueryWords = GetWords(query).Count > 0;
-    private readonly QueryWords _words = new(query ?? "");
+    private readonly QueryRelevance _words = new(query ?? "");
     private readonly List<string> _requestedTags = [.. capabilities.Select(c => c.ToLowerInvariant()).Distinct(StringComparer.Ordinal)];
     private readonly Dictionary<ToolDefinition, double[]> _wordMatches = new(ReferenceEqualityComparer.Instance);
 

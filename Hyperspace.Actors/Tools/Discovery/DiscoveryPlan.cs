@@ -68,15 +68,15 @@ internal sealed class DiscoveryPlan
             { Query.Length: > 1024 } => Refused("query must not exceed 1024 characters."),
             { MinReputation: < 0 or > 1 or double.NaN } => Refused("minReputation must be between 0 and 1."),
             { MinScore: < 0 or > 1 or double.NaN } => Refused("minScore must be between 0 and 1."),
-            { Capabilities.Count: > ToolValidation.MaxCapabilities } => Refused(
-                $"capabilities[] must not have more than {ToolValidation.MaxCapabilities} tags."
+            { Capabilities.Count: > ToolDefinitionValidation.MaxCapabilities } => Refused(
+                $"capabilities[] must not have more than {ToolDefinitionValidation.MaxCapabilities} tags."
             ),
             _ when command.Timeout <= TimeSpan.Zero || command.Timeout > TimeSpan.FromMinutes(1) => Refused("timeoutMs must be between 1 and 60000."),
             _ => (
                 new DiscoveryPlan(
                     command with
                     {
-                        Capabilities = [.. command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolValidation.IsValidCapability)],
+                        Capabilities = [.. command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolDefinitionValidation.IsValidCapability)],
                     },
                     reputationOf,
                     hasNegativeEvidence
@@ -96,7 +96,7 @@ internal sealed class DiscoveryPlan
         return
         [
             .. _command
-                .Capabilities.Concat(pieces.Where(p => p.Length <= ToolValidation.MaxNameLength))
+                .Capabilities.Concat(pieces.Where(p => p.Length <= ToolDefinitionValidation.MaxNameLength))
                 .Concat(DiscoveredToolRanker.GetWords(query))
                 .Distinct(StringComparer.Ordinal)
                 .Take(MaxKeys),
@@ -111,7 +111,7 @@ internal sealed class DiscoveryPlan
         var (peerId, reputation) = (provider.ToString(), _reputationOf(provider.ToString()));
         foreach (var tool in tools)
         {
-            var id = ToolValidation.CreateId(provider, tool.Name);
+            var id = ToolDefinitionValidation.CreateId(provider, tool.Name);
             _found.TryAdd(id, new DiscoveredTool(id, tool, peerId, reputation, 0, tier));
         }
     }
@@ -149,7 +149,7 @@ internal sealed class DiscoveryPlan
     // This peer's own tools are exempt from the reputation filter.
     private bool IsTrusted(DiscoveredTool tool) =>
         tool.Tier == DiscoveryTiers.Registry
-        || ReputationThreshold.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
+        || MinReputationFilter.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
 
     private bool IsAffordable(Amount price) =>
         _command.MaxPrice is not { } maxPrice || price.IsZero || (price.Currency == maxPrice.Currency && price <= maxPrice);

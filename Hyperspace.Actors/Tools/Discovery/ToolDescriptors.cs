@@ -54,10 +54,10 @@ internal static class ToolDescriptors
     public static ToolDefinition? FromWire(ToolDescriptor wire)
     {
         var valid =
-            ToolValidation.IsValidName(wire.Name)
-            && wire.Description.Length <= ToolValidation.MaxDescriptionBytes
-            && wire.Capabilities.Count <= ToolValidation.MaxCapabilities
-            && wire.Capabilities.All(ToolValidation.IsValidCapability)
+            ToolDefinitionValidation.IsValidName(wire.Name)
+            && wire.Description.Length <= ToolDefinitionValidation.MaxDescriptionBytes
+            && wire.Capabilities.Count <= ToolDefinitionValidation.MaxCapabilities
+            && wire.Capabilities.All(ToolDefinitionValidation.IsValidCapability)
             && wire.InputSchema.Length <= Schemas.JsonSchema.MaxBytes
             && wire.PriceMicro <= Amount.MaxMicroUnits
             && wire.PerTokens <= ToolDefinition.MaxPerTokens;

@@ -164,7 +164,7 @@ internal sealed class ToolDiscovery(
         var query = CapabilityQueries.Seal(
             peer.Identity,
             command.Query ?? "",
-            command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolValidation.IsValidCapability),
+            command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolDefinitionValidation.IsValidCapability),
             peer.Clock.Next()
         );
         gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, query.Bytes.ToArray()), ActorRefs.NoSender);

@@ -93,7 +93,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
                 null,
                 new Refusal(
                     ErrorCodes.ToolNotFound,
-                    $"This peer offers no tool '{(name.Length <= ToolValidation.MaxNameLength ? name : "…")}'. Run discovery again."
+                    $"This peer offers no tool '{(name.Length <= ToolDefinitionValidation.MaxNameLength ? name : "…")}'. Run discovery again."
                 )
             );
         }

@@ -56,12 +56,12 @@ internal sealed class InvocationServices(
     /// <param name="price">The tool's current price.</param>
     /// <param name="maxPrice">The maximum price that the call allows, or null to use the last quote.</param>
     public Refusal? ValidatePrice(PeerId provider, string tool, ToolPrice price, ToolPrice? maxPrice) =>
-        PriceLimits.Validate(price, maxPrice, maxPrice is null ? prices.Find(ToolValidation.CreateId(provider, tool)) : null);
+        PriceLimits.Validate(price, maxPrice, maxPrice is null ? prices.Find(ToolDefinitionValidation.CreateId(provider, tool)) : null);
 
     /// <summary>Records the price that was paid for a tool. Later calls that set no maximum price may pay up to this amount.</summary>
     public void RecordPaidPrice(PeerId provider, string tool, ToolPrice price)
     {
-        var id = ToolValidation.CreateId(provider, tool);
+        var id = ToolDefinitionValidation.CreateId(provider, tool);
         if (prices.Find(id) != price)
         {
             prices.Put((id, price));

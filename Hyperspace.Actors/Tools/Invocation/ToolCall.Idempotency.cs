@@ -48,7 +48,7 @@ internal abstract partial class ToolCall
     /// </summary>
     private KeptAnswer CacheResult(InvocationResult result)
     {
-        var stored = CachedResults.FromResult(result);
+        var stored = CachedResultConverter.FromResult(result);
         if (stored.CalculateSize() > ToolResultCache.LargeThresholdBytes)
         {
             services.Results.Add(LocalCallKey, Fingerprint, stored.Outcome, isPaid: true);
@@ -68,7 +68,7 @@ internal abstract partial class ToolCall
 
         // A refund may have arrived after the result was stored.
         var receipt = earlierCall.Result?.Receipt;
-        return CachedResults.ToResult(new KeptAnswer { Outcome = outcome, Receipt = receipt }, earlierCall.Cost) with
+        return CachedResultConverter.ToResult(new KeptAnswer { Outcome = outcome, Receipt = receipt }, earlierCall.Cost) with
         {
             Refunded = outcome.Ok || receipt is null ? default : earlierCall.Amount - earlierCall.Cost,
         };

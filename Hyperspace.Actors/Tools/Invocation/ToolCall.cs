@@ -62,7 +62,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         Func<PeerId, string, ToolCall> createCall
     )
     {
-        if (ToolValidation.ParseId(toolId) is not var (provider, name))
+        if (ToolDefinitionValidation.ParseId(toolId) is not var (provider, name))
         {
             return (null, new Refusal(ErrorCodes.ToolNotFound, "Invalid toolId: expected {peerId}/{name}, as returned by tool.discover."));
         }

@@ -27,7 +27,7 @@ internal sealed partial class ToolInvokeHandler(
     ToolResultCache results,
     InFlightToolRuns paidRuns,
     InFlightToolRuns freeRuns,
-    ResponseBudget responseBudget
+    UnsentResponseLimiter responseBudget
 )
 {
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
@@ -40,7 +40,7 @@ internal sealed partial class ToolInvokeHandler(
         InboundToolCalls calls,
         IReadOnlyActorRegistry registry,
         ToolResultCache results,
-        ResponseBudget responseBudget,
+        UnsentResponseLimiter responseBudget,
         TimeProvider time,
         ILoggingAdapter log
     )
@@ -61,7 +61,7 @@ internal sealed partial class ToolInvokeHandler(
     /// <param name="callScope">The result of <see cref="InboundToolCalls.TryBeginAsync"/>.</param>
     /// <param name="responseBudget">The budget for responses in flight.</param>
     /// <param name="caller">The caller's peer id.</param>
-    public static byte[]? CheckAdmission(IDisposable? callScope, ResponseBudget responseBudget, string caller) =>
+    public static byte[]? CheckAdmission(IDisposable? callScope, UnsentResponseLimiter responseBudget, string caller) =>
         callScope is null ? Refused(InboundToolCalls.ShuttingDown)
         : responseBudget.IsFullFor(caller)
             ? Refused(ErrorCodes.RateLimited, "Too many large responses are still being sent to you. Finish reading them, then try again.")

@@ -28,7 +28,7 @@ internal sealed record ServeInvocation(string Caller, byte[] Payload, DateTimeOf
 /// <summary>A response frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload) : ILargePart
 {
-    public bool IsLarge => Payload.Length >= ResponseBudget.LargeThresholdBytes;
+    public bool IsLarge => Payload.Length >= UnsentResponseLimiter.LargeThresholdBytes;
 
     /// <summary>
     /// Returns whether this frame confirms that a payment was accepted. Such a frame is never the last one in a response. Only the frame's first field is
@@ -44,7 +44,7 @@ internal sealed record InvocationFrame(byte[] Payload) : ILargePart
 /// </summary>
 internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls calls, ToolCatalog catalog, IReadOnlyActorRegistry registry)
 {
-    private readonly ResponseBudget _responseBudget = new();
+    private readonly UnsentResponseLimiter _responseBudget = new();
 
     /// <summary>Registers this process's handler for forwarded tool calls.</summary>
     /// <param name="cluster">The cluster that this process belongs to.</param>
@@ -96,7 +96,7 @@ internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls cal
         // Call limits do not count a canceled call, even if it is still running in its process, so charge it to the response budget.
         IDisposable? abandoned = null;
         var cancelling = cancellationToken.Register(() =>
-            abandoned = _responseBudget.Track(caller, Math.Max(call.Payload.Length, ResponseBudget.LargeThresholdBytes))
+            abandoned = _responseBudget.Track(caller, Math.Max(call.Payload.Length, UnsentResponseLimiter.LargeThresholdBytes))
         );
         try
         {

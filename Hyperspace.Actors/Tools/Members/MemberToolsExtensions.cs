@@ -65,7 +65,7 @@ internal static class MemberToolsExtensions
                     var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
                     var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new ToolResultCache(PaidOutcomes.For(system)));
                     var calls = new InboundToolCalls(peer, catalog, system.Report, callLog);
-                    var handler = ToolInvokeHandler.Create(calls, registry, outcomes, new ResponseBudget(), peer.Time, log);
+                    var handler = ToolInvokeHandler.Create(calls, registry, outcomes, new UnsentResponseLimiter(), peer.Time, log);
                     InvocationRouter.Serve(cluster, handler, new ToolRegistryReadCopy(system, catalog), peer.Options.Database?.Status, peer.Time);
                 }
             )

@@ -32,7 +32,7 @@ internal sealed partial record ToolRegistryState
                 .Select(i => i == 1 ? profile.Name : $"{profile.Name}-{i}")
                 .First(name => IsNameAvailable(name, profile.Interface)),
             profile.UnusableReason is null ? profile.Description : $"(Discoverable but not callable: {profile.UnusableReason}) {profile.Description}",
-            [.. capabilities.Take(Math.Max(ToolValidation.MaxCapabilities, read.Command.Capabilities.Count))],
+            [.. capabilities.Take(Math.Max(ToolDefinitionValidation.MaxCapabilities, read.Command.Capabilities.Count))],
             A2aRunner.InputSchema,
             read.Command.Price
         )

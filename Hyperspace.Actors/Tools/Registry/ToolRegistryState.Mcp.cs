@@ -145,7 +145,7 @@ internal sealed partial record ToolRegistryState
         {
             var (definition, refusal) = tool.UnusableReason is { } reason
                 ? (null, new Refusal(ErrorCodes.InvalidParams, $"The bridge cannot run this tool: {reason}."))
-                : ToolValidation.Normalize(
+                : ToolDefinitionValidation.Normalize(
                     new ToolDefinition(CreateMcpToolName(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price),
                     serverValidates: true
                 );
@@ -165,17 +165,17 @@ internal sealed partial record ToolRegistryState
     // Models limit tool names to 128 characters. A truncated name gets a hash suffix so that long names stay distinct.
     private static string CreateMcpToolName(string prefix, string tool)
     {
-        var name = $"{prefix}.{ToolValidation.SanitizeName(tool)}";
-        var exact = name.Length <= ToolValidation.MaxNameLength && ToolValidation.IsValidName(tool);
+        var name = $"{prefix}.{ToolDefinitionValidation.SanitizeName(tool)}";
+        var exact = name.Length <= ToolDefinitionValidation.MaxNameLength && ToolDefinitionValidation.IsValidName(tool);
         return exact
             ? name
-            : $"{name[..Math.Min(name.Length, ToolValidation.MaxNameLength - 9)]}-"
+            : $"{name[..Math.Min(name.Length, ToolDefinitionValidation.MaxNameLength - 9)]}-"
                 + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..8];
     }
 
     private string FindUnusedPrefix(string serverName)
     {
-        var wanted = ToolValidation.SanitizeName(
+        var wanted = ToolDefinitionValidation.SanitizeName(
             serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName
         );
         wanted = wanted.Length > 48 ? wanted[..48] : wanted;

@@ -85,7 +85,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     /// <summary>Adds or replaces the description of a skill or agent. Repeating an identical description has no effect.</summary>
     public ToolDecision Decide(ToolCommands.RegisterCapability command)
     {
-        var (capability, refusal) = ToolValidation.Normalize(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
+        var (capability, refusal) = ToolDefinitionValidation.Normalize(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
         if (capability is null)
         {
             return ToolDecision.Refused(refusal!);
@@ -121,7 +121,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     /// <summary>Registers or replaces a tool. Repeating an identical registration has no effect.</summary>
     public ToolDecision Decide(ToolCommands.Register command)
     {
-        var (definition, refusal) = ToolValidation.Normalize(command.Definition);
+        var (definition, refusal) = ToolDefinitionValidation.Normalize(command.Definition);
         if (definition is null)
         {
             return ToolDecision.Refused(refusal!);

@@ -12,7 +12,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>Creates the HTTP responses of <see cref="ToolSeller"/>.</summary>
+/// <summary>Creates the HTTP responses of <see cref="HttpToolSeller"/>.</summary>
 internal static class SaleResponses
 {
     private const string Json = "application/json";

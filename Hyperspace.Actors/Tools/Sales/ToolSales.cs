@@ -5,7 +5,7 @@ namespace Hyperspace.Actors.Tools.Sales;
 /// </summary>
 public sealed class ToolSales
 {
-    private volatile ToolSeller? _seller;
+    private volatile HttpToolSeller? _seller;
 
     /// <summary>
     /// Serves an HTTP request that includes a payment. If the request has no payment, responds with the price. Canceling this method only stops the wait for
@@ -17,5 +17,5 @@ public sealed class ToolSales
             : Task.FromResult(SaleResponses.Problem(503, "Not Ready", "This peer is still starting. Try again shortly."));
 
     /// <summary>Sets the seller that serves all subsequent requests.</summary>
-    internal void SetSeller(ToolSeller seller) => _seller = seller;
+    internal void SetSeller(HttpToolSeller seller) => _seller = seller;
 }

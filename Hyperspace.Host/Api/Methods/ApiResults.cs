@@ -99,7 +99,7 @@ internal static class ApiResults
             result.Cost.ToDecimal(),
             result.Refunded.ToDecimal(),
             From(result.Receipt),
-            ResultScore.Compute(result.Ok, result.Content, result.Structured, parameters),
+            ToolResultReward.Compute(result.Ok, result.Content, result.Structured, parameters),
             result.Session is { Trace: [var step] } ? From(step) : null,
             result.Session is { } session ? From(session.Budget) : null
         );

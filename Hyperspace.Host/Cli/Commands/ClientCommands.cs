@@ -100,7 +100,7 @@ internal static class ClientCommands
                 }
                 else
                 {
-                    Console.Out.WriteLine(ApiMessages.FormatError(parsed, reason));
+                    Console.Out.WriteLine(CliErrorTranslator.FormatError(parsed, reason));
                 }
             }
         );
@@ -176,7 +176,7 @@ internal static class ClientCommands
 
                 if (result["error"] is { } error)
                 {
-                    Console.Error.WriteLine(ApiMessages.FormatError(parsed, error.GetValue<string>()));
+                    Console.Error.WriteLine(CliErrorTranslator.FormatError(parsed, error.GetValue<string>()));
                 }
 
                 Console.Error.WriteLine($"{(IsOk(result) ? "ok" : "failed")} in {result["durationMs"]} ms, cost {result["cost"]}");

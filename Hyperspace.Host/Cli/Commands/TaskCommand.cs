@@ -132,7 +132,7 @@ internal static class TaskCommand
         {
             foreach (var step in steps.Where(step => step!["error"] is not null))
             {
-                step!["error"] = ApiMessages.Translate(parsed, step["error"]!.GetValue<string>());
+                step!["error"] = CliErrorTranslator.Translate(parsed, step["error"]!.GetValue<string>());
             }
 
             Print.Table(steps, ["id", "status", "work", "worker", "cost", "error"]);
@@ -146,7 +146,8 @@ internal static class TaskCommand
 
         var error = task["error"]?.GetValue<string>();
         Console.Error.WriteLine(
-            $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC spent{(error is null ? "" : $". {ApiMessages.FormatError(parsed, error)}")}"
+            $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC "
+                + $"spent{(error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, error)}")}"
         );
     }
 

@@ -114,7 +114,7 @@ internal static class CommonOptions
         {
             // Only the peer's errors use the API's names.
             var error = $"{failure.Code ?? "Error"}: {failure.Message}";
-            Console.Error.WriteLine(failure.JsonRpcCode is null ? Print.EscapeLine(error) : ApiMessages.FormatError(parsed, error));
+            Console.Error.WriteLine(failure.JsonRpcCode is null ? Print.EscapeLine(error) : CliErrorTranslator.FormatError(parsed, error));
         }
 
         return failure.ExitCode;

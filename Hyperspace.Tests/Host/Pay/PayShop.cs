@@ -143,13 +143,13 @@ internal sealed class PayShop : IAsyncDisposable
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
         _sales = new ToolSales();
         _sales.SetSeller(
-            new ToolSeller(
+            new HttpToolSeller(
                 calls,
                 catalog,
                 new ChargeVerifier(options.Pay!, options.Chains, PayTo, key, TimeProvider.System, RandomNumberGenerator.GetBytes),
-                new SessionSeller(
+                new HttpStreamSeller(
                     calls,
-                    new SessionVerifier(options.Pay!, options.Chains, PayTo, key, RandomNumberGenerator.GetBytes),
+                    new MppSessionVerifier(options.Pay!, options.Chains, PayTo, key, RandomNumberGenerator.GetBytes),
                     registry,
                     TimeProvider.System
                 ),
@@ -157,7 +157,7 @@ internal sealed class PayShop : IAsyncDisposable
                 registry,
                 outcomes,
                 new InFlightToolRuns(outcomes, TimeProvider.System, _ => { }),
-                new ResponseBudget(),
+                new UnsentResponseLimiter(),
                 TimeProvider.System
             )
         );

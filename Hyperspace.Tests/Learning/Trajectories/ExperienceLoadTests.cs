@@ -24,7 +24,7 @@ public class ExperienceLoadTests
         try
         {
             var kept = TrajectoryState.Empty(self, limits, IsProven);
-            await using (var store = new ExperienceStore(folder, self, new ExperienceLimits(), NullLogger.Instance, IsProven))
+            await using (var store = new TrajectoryStore(folder, self, new ExperienceLimits(), NullLogger.Instance, IsProven))
             {
                 for (var i = 0; i < 120; i++)
                 {
@@ -38,7 +38,7 @@ public class ExperienceLoadTests
                 }
             }
 
-            await using var again = new ExperienceStore(folder, self, new ExperienceLimits(), NullLogger.Instance, IsProven);
+            await using var again = new TrajectoryStore(folder, self, new ExperienceLimits(), NullLogger.Instance, IsProven);
             var read = (await again.LoadAsync(Runs.TaskType, limits)).Aggregate(TrajectoryState.Empty(self, limits, IsProven), (state, envelope) =>
                 state.Add(StoredTrajectory.Read(envelope, Runs.TaskType, out _)!)
             );

@@ -119,6 +119,6 @@ internal static class Runs
 
     public static StoredTrajectory Stored(SignedEnvelope envelope, string taskType = TaskType) => StoredTrajectory.Read(envelope, taskType, out _)!;
 
-    public static Task<RunWriteResult> KeepAsync(this IExperienceStore store, SignedEnvelope envelope, string taskType = TaskType) =>
+    public static Task<RunWriteResult> KeepAsync(this ITrajectoryStore store, SignedEnvelope envelope, string taskType = TaskType) =>
         store.AddAsync(taskType, envelope, Stored(envelope, taskType));
 }

@@ -20,7 +20,7 @@ internal static class ChannelPair
 
     public static PeerIdentity Stranger { get; } = Identity(3);
 
-    public static PaymentTerms PayeeTerms { get; } = MutualCredit.GetTerms(Payee, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
+    public static PaymentTerms PayeeTerms { get; } = AcceptedPaymentTerms.GetTerms(Payee, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
 
     public static ChannelKey Key { get; } = new(Payee.PeerId.ToString(), Currency.Usdc);
 

@@ -24,7 +24,7 @@ public class ReconciledEscrowTests
 {
     private const ulong DepositMicro = 500;
     private static readonly ChainOptions Chain = Charge.Payer.ChainOf(101, 0xaa) with { Escrow = ChannelPair.Bytes(0xee, 20).Memory };
-    private static readonly PaymentTerms Terms = MutualCredit.GetTerms(ChannelPair.Payee, new PeerOptions { DataDirectory = "", Chains = [Chain] });
+    private static readonly PaymentTerms Terms = AcceptedPaymentTerms.GetTerms(ChannelPair.Payee, new PeerOptions { DataDirectory = "", Chains = [Chain] });
     private readonly LoopbackNetwork _network = new();
     private readonly FakeChain _chain = new(Chain)
     {

@@ -29,7 +29,7 @@ public sealed class ReportedEscrowTests
         }
     );
 
-    private static PaymentTerms Terms { get; } = MutualCredit.GetTerms(ChannelPair.PayeeTerms, Chain.Options, Chain.Options.Escrow!.Value);
+    private static PaymentTerms Terms { get; } = AcceptedPaymentTerms.GetTerms(ChannelPair.PayeeTerms, Chain.Options, Chain.Options.Escrow!.Value);
 
     private static PayerChannelCommands.Pay Pay { get; } = ChannelPair.Pay("a", 50) with { Terms = Terms };
 

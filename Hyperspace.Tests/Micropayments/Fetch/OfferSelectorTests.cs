@@ -155,7 +155,7 @@ public class OfferSelectorTests
     [InlineData("Basic", "")]
     [InlineData("", "")]
     public void Challenges_are_parsed_among_other_authentication_schemes(string header, string ids) =>
-        Assert.Equal(ids, string.Join(' ', MppChallenges.Parse([header]).Select(c => c["id"])));
+        Assert.Equal(ids, string.Join(' ', MppOffers.Parse([header]).Select(c => c["id"])));
 
     [Theory]
     [InlineData("Host")]

@@ -147,7 +147,7 @@ internal sealed class TwoPeers
         public Lane(Peer payer, Peer payee)
         {
             (_payer, _payee, _key) = (payer, payee, new ChannelKey(payee.Id, Currency.Usdc));
-            _terms = MutualCredit.GetTerms(payee.Identity, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
+            _terms = AcceptedPaymentTerms.GetTerms(payee.Identity, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
             _payer.Paying[_key] = new PayerChannelState(_key) { Window = 4 };
             OpenAnother();
         }

@@ -32,7 +32,7 @@ internal sealed class HostilePeer : IAsyncDisposable
     private HostilePeer(PeerIdentity identity, Libp2pSwitch network)
     {
         (Identity, _switch, _rpc) = (identity, network, new RpcService(network));
-        Terms = MutualCredit.GetTerms(identity, new PeerOptions { DataDirectory = "" });
+        Terms = AcceptedPaymentTerms.GetTerms(identity, new PeerOptions { DataDirectory = "" });
         Binding = identity.Binding;
         Standing = query => new ChannelStanding
         {

@@ -29,7 +29,7 @@ public class ToolResultCacheTests
     [Fact]
     public void Caller_with_unread_large_responses_is_limited_without_blocking_other_callers()
     {
-        var budget = new ResponseBudget(maxBytes: 5 * Large, maxBytesPerCaller: 2 * Large);
+        var budget = new UnsentResponseLimiter(maxBytes: 5 * Large, maxBytesPerCaller: 2 * Large);
         Assert.Null(budget.Track("a", 100));
         var first = budget.Track("a", Large)!;
         Assert.False(budget.IsFullFor("a"));

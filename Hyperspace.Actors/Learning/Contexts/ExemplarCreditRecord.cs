@@ -1,0 +1,134 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Contexts;
+
+/// <summary>
+/// One peer's counts of how often an example run was shown to an agent and how often the agent then succeeded. Includes the signed envelope that contains the
+/// counts.
+/// </summary>
+/// <param name="TrajectoryId">The trajectory id of the exemplar.</param>
+/// <param name="Author">The id of the peer whose runs were shown the exemplar.</param>
+/// <param name="Retrieved">The number of times that the exemplar was shown to a run that has since finished.</param>
+/// <param name="Succeeded">The number of those retrievals in which the run succeeded.</param>
+/// <param name="Envelope">The envelope that the author signed.</param>
+internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, ulong Retrieved, ulong Succeeded, SignedEnvelope Envelope)
+{
+    /// <summary>The maximum number of example runs whose success counts fit in one signed message.</summary>
+    public const int MaxPerEnvelope = 32;
+
+    /// <summary>The maximum envelope size in bytes.</summary>
+    public const int MaxEnvelopeBytes = 4 * 1024;
+
+    /// <summary>The maximum value of a counter.</summary>
+    public const ulong MaxCount = 1_000_000;
+
+    private const int IdBytes = 32;
+
+    /// <summary>
+    /// A total order that puts records with higher usage counts first. Counts never decrease. Of two records by the same author about the same example run, the
+    /// newer one therefore comes first, regardless of timestamps.
+    /// </summary>
+    public static IComparer<ExemplarCreditRecord> MostEvidenceFirst { get; } =
+        Comparer<ExemplarCreditRecord>.Create(
+            (a, b) =>
+            {
+                var order = b.Retrieved.CompareTo(a.Retrieved);
+                order = order != 0 ? order : b.Succeeded.CompareTo(a.Succeeded);
+                order = order != 0 ? order : string.CompareOrdinal(a.Envelope.Id, b.Envelope.Id);
+                order = order != 0 ? order : string.CompareOrdinal(a.TrajectoryId, b.TrajectoryId);
+                return order;
+            }
+        );
+
+    /// <summary>
+    /// Reads from a verified message how often each example run led to success for the sender. Returns null and sets a refusal if the payload is not valid for
+    /// the task type.
+    /// </summary>
+    public static IReadOnlyList<ExemplarCreditRecord>? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
+    {
+        refusal = null;
+        if (envelope.Bytes.Length > MaxEnvelopeBytes)
+        {
+            refusal = new Refusal(ErrorCodes.TooLarge, $"The exemplar credits (usage counts of example runs) exceed the maximum of {MaxEnvelopeBytes} bytes.");
+            return null;
+        }
+
+        ExemplarCredits credits;
+        try
+        {
+            credits = ExemplarCredits.Parser.ParseFrom(envelope.Payload.Span);
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is not a valid ExemplarCredits message: " + e.Message);
+            return null;
+        }
+
+        var author = envelope.Author.ToString();
+        if (envelope.Type != EnvelopeTypes.ExemplarCredits || credits.TaskType != taskType)
+        {
+            refusal = new Refusal(
+                ErrorCodes.BadEnvelope,
+                "The gossip message has the wrong type or task type. "
+                    + "It must contain exemplar credits (usage counts of example runs), and its task type must match the gossip topic."
+            );
+        }
+        else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsValidCredit))
+        {
+            refusal = new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid exemplar credits (usage counts of example runs): expected 1 to {MaxPerEnvelope} entries. "
+                    + $"Each entry needs a 32-byte run id and a count of 1 to {MaxCount} uses. An entry must not have more successes than uses."
+            );
+        }
+
+        return refusal is null
+            ?
+            [
+                .. credits.Credits.Select(credit => new ExemplarCreditRecord(
+                    Convert.ToHexStringLower(credit.TrajectoryId.Span),
+                    author,
+                    credit.Retrieved,
+                    credit.Succeeded,
+                    envelope
+                )),
+            ]
+            : null;
+    }
+
+    /// <summary>Creates the message payload for example runs' success counts.</summary>
+    public static ExemplarCredits ToWire(string taskType, IEnumerable<KeyValuePair<string, ExemplarTally>> counters)
+    {
+        var credits = new ExemplarCredits { TaskType = taskType };
+        credits.Credits.AddRange(
+            counters.Select(counter => new ExemplarCredit
+            {
+                TrajectoryId = ByteString.CopyFrom(Convert.FromHexString(counter.Key)),
+                Retrieved = counter.Value.Retrieved,
+                Succeeded = counter.Value.Succeeded,
+            })
+        );
+        return credits;
+    }
+
+    private static bool IsValidCredit(ExemplarCredit credit) =>
+        credit.TrajectoryId.Length == IdBytes && credit.Retrieved is > 0 and <= MaxCount && credit.Succeeded <= credit.Retrieved;
+}
+
+/// <summary>Counts how often an example run was shown to an agent, and how often the agent then succeeded.</summary>
+/// <param name="Retrieved">The number of times that the exemplar was shown to a run that has since finished.</param>
+/// <param name="Succeeded">The number of those retrievals in which the run succeeded.</param>
+internal readonly record struct ExemplarTally(ulong Retrieved, ulong Succeeded)
+{
+    /// <summary>
+    /// Returns the updated counts after a run finishes. <paramref name="times"/> is the number of times that the example was shown during that run.
+    /// </summary>
+    public ExemplarTally Add(ulong times, bool success)
+    {
+        var added = Math.Min(times, ExemplarCreditRecord.MaxCount - Retrieved);
+        return new ExemplarTally(Retrieved + added, Succeeded + (success ? added : 0));
+    }
+}

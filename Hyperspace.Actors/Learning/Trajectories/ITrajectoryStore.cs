@@ -1,0 +1,113 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts.State;
+
+namespace Hyperspace.Actors.Learning.Trajectories;
+
+/// <summary>The result of a write to the store of recorded runs.</summary>
+internal enum RunWriteResult
+{
+    /// <summary>The write was committed to disk.</summary>
+    Stored,
+
+    /// <summary>The data was already stored.</summary>
+    AlreadyExists,
+
+    /// <summary>The write queue is full, and nothing was written.</summary>
+    Busy,
+
+    /// <summary>The write failed. The reason is logged.</summary>
+    Failed,
+}
+
+/// <summary>The full content of a large run, stored under its hash.</summary>
+/// <param name="Hash">The SHA-256 hash of <paramref name="Bytes"/>, as lowercase hex.</param>
+/// <param name="Bytes">The serialized <c>Trajectory</c>, as its author created it.</param>
+internal sealed record RunBody(string Hash, ReadOnlyMemory<byte> Bytes);
+
+/// <summary>
+/// The ids of the session and the learning context of a local run. They identify the playbook lessons and examples that the agent was given for the run. The
+/// ids are not published, because callers choose them and other peers do not need them.
+/// </summary>
+/// <param name="ContextId">The id of the context that the run was recorded with, or null if there is none.</param>
+/// <param name="SessionId">The id of the run's session, or null if there is none.</param>
+internal sealed record RunOrigin(string? ContextId, SessionId? SessionId);
+
+/// <summary>
+/// A local run that is stored but not yet fully processed. Processing has two steps. First, the run's success or failure is attributed to the lessons and
+/// examples that the agent was given. Second, the results of the run's tool calls are reported for use in ranking tools.
+/// </summary>
+/// <param name="Envelope">The signed run.</param>
+/// <param name="Origin">The context and session that the run was recorded with.</param>
+internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
+
+/// <summary>
+/// The ids of a task type's runs, for syncing with neighbors. One set contains the runs that this peer can offer. The other contains all runs that this peer
+/// knows, including evicted ones. Without the second set, evicted runs would be fetched again in every sync.
+/// </summary>
+/// <param name="Advertised">
+/// The ids that are advertised to neighbors: all stored runs of other authors, and this peer's best runs up to the per-author limit.
+/// </param>
+/// <param name="Known">The ids that are not requested from neighbors: stored runs and recently evicted runs.</param>
+internal sealed record RunIds(IdSet Advertised, IdSet Known);
+
+/// <summary>
+/// A thread-safe store for the signed runs of all task types. The order in which runs are added does not matter, and adding a run twice has no effect. When a
+/// limit in <see cref="Configuration.ExperienceLimits"/> is exceeded, eviction starts with the author or task type that has the most runs.
+/// </summary>
+internal interface ITrajectoryStore : IAsyncDisposable
+{
+    /// <summary>Stores a run. For a large run, also stores the full content if it is available. The task completes when the write is committed.</summary>
+    /// <param name="taskType">The run's task type.</param>
+    /// <param name="envelope">The signed envelope to store.</param>
+    /// <param name="run">The run that was read from the envelope.</param>
+    /// <param name="body">The full run if the envelope contains a compact record, or null if it is not available.</param>
+    Task<RunWriteResult> AddAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body = null);
+
+    /// <summary>
+    /// Stores a newly recorded local run and marks it as unfinished, meaning that its outcome has yet to be processed for learning. The mark is persisted, so
+    /// it survives a crash. <see cref="FinishAsync"/> removes the mark.
+    /// </summary>
+    Task<RunWriteResult> RecordAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body);
+
+    /// <summary>
+    /// Records that a local run's outcome has been fully processed for learning. Returns <see cref="RunWriteResult.AlreadyExists"/> if this was already
+    /// recorded.
+    /// </summary>
+    Task<RunWriteResult> FinishAsync(string taskType, string id);
+
+    /// <summary>
+    /// Returns the local runs of a task type whose outcomes have not yet been fully processed for learning, oldest first. These runs are never evicted.
+    /// </summary>
+    Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType);
+
+    /// <summary>Returns the task types that have local runs whose outcomes have not yet been fully processed for learning.</summary>
+    Task<IReadOnlyList<string>> GetUnfinishedTaskTypesAsync();
+
+    /// <summary>
+    /// Returns how often this peer has attempted each goal (a distinct task input) of a task type. Only the most recently attempted goals are included.
+    /// </summary>
+    Task<GoalAttempts> GetAttemptsAsync(string taskType);
+
+    /// <summary>
+    /// Loads the signed runs of a task type in order to hold them in memory. The result, in any order, contains every run that <see cref="TrajectoryState"/>
+    /// would keep if it were given the whole store. The result may also contain other runs.
+    /// </summary>
+    Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
+
+    /// <summary>Returns the ids of a task type's runs, for syncing with neighbors.</summary>
+    Task<RunIds> GetIdsAsync(string taskType);
+
+    /// <summary>
+    /// Looks up runs by id, in order, until their total size would exceed <paramref name="maxBytes"/>. Returns the runs that were found and the number of ids
+    /// that were looked up.
+    /// </summary>
+    Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes);
+
+    /// <summary>Stores the full content of a large run whose truncated copy is already stored. Returns false if no stored run refers to that content.</summary>
+    Task<bool> AddBodyAsync(RunBody body);
+
+    /// <summary>Returns the full content of a large run by its hash, or null if the content is not stored.</summary>
+    Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash);
+}

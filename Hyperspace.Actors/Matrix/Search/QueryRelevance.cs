@@ -1,0 +1,84 @@
+namespace Hyperspace.Actors.Matrix.Search;
+
+/// <summary>
+/// Measures how well the words of a query match the words of a capability, on an absolute scale. This shows whether a search result is actually relevant. The
+/// scores from <see cref="SearchResultRanker"/> cannot show that, because they are relative to the best result, which may itself be a poor match.
+/// </summary>
+internal sealed class QueryRelevance(string query)
+{
+    private const double NameWeight = 0.9;
+    private const double DescriptionWeight = 0.7;
+
+    // The discount for fuzzy matches: typos, and inflections or compounds that the stemmer misses.
+    private const double FuzzyMatchFactor = 0.7;
+    private const int MinStemLength = 4;
+    private const double MinStemFraction = 0.6;
+    private const int MinTypoWordLength = 5;
+
+    // Scripts from this code point on are written without spaces, so one token is a whole phrase.
+    private const char FirstUnspaced = '\u2E80';
+
+    private readonly string[] _words = [.. Tokenize(query).Distinct(StringComparer.Ordinal).Take(MatrixTerms.MaxTerms)];
+
+    /// <summary>The number of distinct words in the query.</summary>
+    public int Count => _words.Length;
+
+    /// <summary>
+    /// Returns a score for how well each query word matches a capability, such as a tool. A word that does not occur scores 0. A word that occurs in the name
+    /// or a tag gets the highest score, 0.9.
+    /// </summary>
+    public double[] Match(string name, IEnumerable<string> tags, string description)
+    {
+        var scores = new double[_words.Length];
+        MatchText(scores, name, NameWeight);
+        MatchText(scores, string.Join(' ', tags), NameWeight);
+        MatchText(scores, description, DescriptionWeight);
+        return scores;
+    }
+
+    /// <summary>Returns whether two words share a long prefix or differ by one typo.</summary>
+    internal static bool AreSimilar(string a, string b)
+    {
+        if (a[0] >= FirstUnspaced && b[0] >= FirstUnspaced)
+        {
+            return Math.Min(a.Length, b.Length) > 1 && (a.Contains(b, StringComparison.Ordinal) || b.Contains(a, StringComparison.Ordinal));
+        }
+
+        var (shorter, longer) = a.Length < b.Length ? (a.Length, b.Length) : (b.Length, a.Length);
+        var common = a.AsSpan().CommonPrefixLength(b);
+        if (common >= MinStemLength && common >= MinStemFraction * longer)
+        {
+            return true;
+        }
+
+        if (common == 0 || longer < MinTypoWordLength || longer - shorter > 1)
+        {
+            return false;
+        }
+
+        var end = 0;
+        while (end < shorter - common && a[^(end + 1)] == b[^(end + 1)])
+        {
+            end++;
+        }
+
+        // One inserted, deleted or substituted letter, or two transposed letters.
+        return longer - common - end <= 1 || (a.Length == b.Length && longer - common - end == 2 && a[common] == b[common + 1] && a[common + 1] == b[common]);
+    }
+
+    private static IEnumerable<string> Tokenize(string text) => MatrixTerms.Tokenize(CapabilityIndex.SplitIdentifiers(text));
+
+    private void MatchText(double[] scores, string text, double weight)
+    {
+        foreach (var word in Tokenize(text))
+        {
+            for (var i = 0; i < _words.Length; i++)
+            {
+                if (scores[i] < weight && (_words[i] == word || (scores[i] < weight * FuzzyMatchFactor && AreSimilar(_words[i], word))))
+                {
+                    scores[i] = _words[i] == word ? weight : weight * FuzzyMatchFactor;
+                }
+            }
+        }
+    }
+}

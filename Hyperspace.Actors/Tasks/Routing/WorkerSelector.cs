@@ -1,0 +1,134 @@
+using Akka.Actor;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Tasks.Listing;
+using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Tasks.Routing;
+
+/// <summary>
+/// Selects the worker for a step. Among the known workers that have spare capacity, the one with the best track record for the task type is chosen.
+/// </summary>
+internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
+{
+    /// <summary>The prefix of the tool names under which worker agents are offered. Each name consists of this prefix followed by the task type.</summary>
+    public const string NamePrefix = WorkerTags.TypePrefix;
+
+    /// <summary>The tag that marks a tool as a worker.</summary>
+    public const string AgentTag = WorkerTags.Agent;
+
+    private const int MaxCandidates = 100;
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
+
+    /// <summary>The id of this peer.</summary>
+    public PeerId LocalPeerId => network.LocalPeerId;
+
+    /// <summary>
+    /// Returns the tool name that workers use to offer their services for a task type. The same name is used as a tag to discover those workers.
+    /// </summary>
+    public static string GetToolName(string taskType) => WorkerTags.TypePrefix + taskType;
+
+    /// <summary>
+    /// Returns the best worker as a <see cref="DiscoveredTool"/>, or a <see cref="Refusal"/>. The refusal is RATE_LIMITED if workers exist but all of them are
+    /// busy.
+    /// </summary>
+    /// <param name="step">The step that needs a worker.</param>
+    /// <param name="input">The step's input as JSON text.</param>
+    /// <param name="limit">The maximum price.</param>
+    /// <param name="declined">The workers that recently declined the step.</param>
+    public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined)
+    {
+        var (work, isTool) = (step.Step.Work, step.Step.Kind == StepKind.Tool);
+        string[] tags =
+            isTool ? []
+            : work.Length > 0 ? [GetToolName(work)]
+            : [AgentTag];
+
+        // Discovery may query other peers, so the task's text is not included.
+        var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0 };
+        var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        List<DiscoveredTool> capable =
+        [
+            .. found.Value.Tools.Where(t => isTool ? t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema)),
+        ];
+        List<DiscoveredTool> affordable = [.. capable.Where(IsAffordable)];
+        List<DiscoveredTool> free = [.. affordable.Where(IsFree)];
+        if (free.Count == 0 && !isTool && work.Length > 0)
+        {
+            free = [.. (await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false)).Where(t => IsAffordable(t) && IsFree(t))];
+        }
+
+        if (free.Count == 0)
+        {
+            // Fall back to workers that already failed. The failure may have been transient, and a retry is better than no worker.
+            free = [.. affordable.Where(t => !declined.Contains(t.Id))];
+        }
+
+        if (free.Count == 0)
+        {
+            return CreateNoWorkerRefusal(step, capable, affordable, limit);
+        }
+
+        if (work.Length == 0)
+        {
+            return new DiscoveredToolRanker(input, []).Rank(free).Concat(free).First();
+        }
+
+        var known = await services
+            .AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Workers>(new TaskListMessages.GetWorkers(work), GracePeriod)
+            .ConfigureAwait(false);
+        return WorkerRanking.Rank(free, known.Value?.Records ?? new Dictionary<ToolId, WorkerStats>())[0];
+
+        bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
+
+        bool IsFree(DiscoveredTool tool) => !step.FailedWorkers.Contains(tool.Id) && !declined.Contains(tool.Id);
+    }
+
+    /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
+    public async Task CancelAsync(ToolId worker, string workId)
+    {
+        if (PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId)
+        {
+            await network.CancelAsync(peer, workId).ConfigureAwait(false);
+        }
+        else
+        {
+            services.Registry.Get<ActorKeys.Workers>().Tell(new WorkerCommands.Cancel(network.LocalPeerId.ToString(), workId), ActorRefs.NoSender);
+        }
+    }
+
+    /// <summary>Accepts a worker's progress reports for a task until the returned object is disposed.</summary>
+    public IDisposable SubscribeToProgress(TaskId task, ToolId worker) => network.SubscribeToProgress(task, worker.Value.Split('/')[0]);
+
+    private static Refusal CreateNoWorkerRefusal(StepState step, List<DiscoveredTool> capable, List<DiscoveredTool> affordable, Amount limit) =>
+        affordable.Count > 0 ? new Refusal(ErrorCodes.RateLimited, $"All {affordable.Count} workers for {DescribeTarget(step)} are busy.")
+        : capable.Count > 0
+            ? new Refusal(
+                ErrorCodes.BudgetExceeded,
+                $"The lowest price for {DescribeTarget(step)} is {capable.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######}, but only "
+                    + $"{limit} is available for the step."
+            )
+        : new Refusal(
+            ErrorCodes.NotFound,
+            $"No worker was found for {DescribeTarget(step)}. Start a worker with recursive.serve, or specify another task type, a tool or a plan."
+        );
+
+    private static string DescribeTarget(StepState step) =>
+        step.Step.Kind == StepKind.Tool ? $"the tool '{step.Step.Work}'"
+        : step.Step.Work.Length > 0 ? $"task type '{step.Step.Work}'"
+        : "this task";
+}

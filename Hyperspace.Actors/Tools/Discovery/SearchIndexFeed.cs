@@ -1,0 +1,50 @@
+using Akka.Actor;
+using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>
+/// Sends the capabilities of this peer and other peers to the local search index (the matrix actor). Entries for another peer expire together with the record
+/// that advertised them.
+/// </summary>
+/// <param name="matrix">The matrix actor, or null if there is none.</param>
+/// <param name="self">This peer's id.</param>
+/// <param name="time">The time provider for expiration times.</param>
+internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self, TimeProvider time)
+{
+    /// <summary>Updates the local search index after this peer's tools change. Nothing is sent to other peers.</summary>
+    public void Own(ToolRegistryState tools, IEnumerable<RegisteredTool> local) =>
+        Tell(self, tools.Tools.Values.Concat(local).Select(t => t.Definition).DistinctBy(t => t.Name), tools.Described.Values, DateTimeOffset.MaxValue);
+
+    /// <summary>Updates the local search index with a capability record received from another peer.</summary>
+    public void Others(PeerCapabilities record)
+    {
+        if (record.Peer != self)
+        {
+            Tell(record.Peer, record.Tools, record.Described, time.GetUtcNow() + CapabilityRecords.Lifetime);
+        }
+    }
+
+    private void Tell(PeerId peer, IEnumerable<ToolDefinition> tools, IEnumerable<DescribedCapability> described, DateTimeOffset expires)
+    {
+        var provider = peer.ToString();
+        var capabilities = tools
+            .Select(t => new Capability(
+                ToolDefinitionValidation.CreateId(peer, t.Name).Value,
+                t.Card is null ? "tool" : "agent",
+                t.Name,
+                t.Description,
+                t.Capabilities,
+                provider
+            ))
+            .Concat(
+                described.Select(d => new Capability(ToolDefinitionValidation.CreateId(peer, d.Path).Value, d.Type, d.Name, d.Description, d.Tags, provider))
+            );
+        matrix?.Tell(new MatrixMessages.Offered(provider, [.. capabilities], expires));
+    }
+}

@@ -1,0 +1,57 @@
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>
+/// Limits the total size of large responses that are still being sent. Without this limit, slow or stalled callers could exhaust this process's memory. While
+/// the limit is exceeded, new calls are refused before anything is run or paid. This type is thread-safe.
+/// </summary>
+internal sealed class UnsentResponseLimiter(long maxBytes = 256 * 1024 * 1024, long maxBytesPerCaller = 64 * 1024 * 1024)
+{
+    /// <summary>The size, in bytes, from which a response counts as large.</summary>
+    public const int LargeThresholdBytes = 64 * 1024;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, long> _callers = new(StringComparer.Ordinal);
+    private long _bytes;
+
+    /// <summary>Returns whether the caller's new calls must be refused until pending responses are delivered.</summary>
+    public bool IsFullFor(string caller)
+    {
+        lock (_gate)
+        {
+            return _bytes >= maxBytes || _callers.GetValueOrDefault(caller) >= maxBytesPerCaller;
+        }
+    }
+
+    /// <summary>
+    /// Counts a response toward the limit on total response size until the returned object is disposed. Returns null if the response is too small to track.
+    /// </summary>
+    public IDisposable? Track(string caller, int bytes)
+    {
+        if (bytes < LargeThresholdBytes)
+        {
+            return null;
+        }
+
+        Add(caller, bytes);
+        return new TrackedResponse(this, caller, bytes);
+    }
+
+    private void Add(string caller, long bytes)
+    {
+        lock (_gate)
+        {
+            _bytes += bytes;
+            if ((_callers[caller] = _callers.GetValueOrDefault(caller) + bytes) == 0)
+            {
+                _callers.Remove(caller);
+            }
+        }
+    }
+
+    private sealed class TrackedResponse(UnsentResponseLimiter owner, string caller, long bytes) : IDisposable
+    {
+        private long _bytes = bytes;
+
+        public void Dispose() => owner.Add(caller, -Interlocked.Exchange(ref _bytes, 0));
+    }
+}

@@ -1,0 +1,124 @@
+namespace Hyperspace.Libp2p.Relay;
+
+/// <summary>A circuit through a relay.</summary>
+/// <param name="Source">The peer that requested the circuit.</param>
+/// <param name="Target">The destination peer, which holds the reservation.</param>
+internal sealed record Circuit(PeerId Source, PeerId Target);
+
+/// <summary>
+/// Tracks a relay's reservations and circuits, and decides whether the limits allow new ones (libp2p/specs relay/circuit-v2). <see cref="RelayService"/> acts
+/// on these decisions. The caller supplies the time. This type is not thread-safe.
+/// </summary>
+internal sealed class RelayAdmission(RelayServiceOptions options)
+{
+    private const int MaxRateKeys = 8192;
+
+    private readonly Dictionary<PeerId, (string Ip, DateTimeOffset Expires)> _reservations = [];
+    private readonly Dictionary<PeerId, int> _circuitsFrom = [];
+    private readonly Dictionary<PeerId, int> _circuitsTo = [];
+    private readonly KeyedRateLimiter<string> _rateLimiter = new(options.RequestsPerMinutePerIp, MaxRateKeys);
+
+    /// <summary>The number of open circuits.</summary>
+    public int CircuitCount { get; private set; }
+
+    /// <summary>Creates or refreshes a peer's reservation.</summary>
+    /// <param name="peer">The peer that requests the reservation.</param>
+    /// <param name="ip">The peer's remote IP address. An IPv6 address is truncated to its /64.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="expires">The reservation's expiry time in whole seconds, if the result is Ok.</param>
+    public RelayStatus Reserve(PeerId peer, string ip, DateTimeOffset now, out DateTimeOffset expires)
+    {
+        expires = default;
+        if (!_rateLimiter.TryTake(ip, now))
+        {
+            return RelayStatus.ReservationRefused;
+        }
+
+        DropExpired(now);
+        var others = _reservations.Count - (_reservations.ContainsKey(peer) ? 1 : 0);
+        if (others >= options.MaxReservations || _reservations.Count(r => r.Value.Ip == ip && r.Key != peer) >= options.MaxReservationsPerIp)
+        {
+            return RelayStatus.ReservationRefused;
+        }
+
+        // Truncate to whole seconds to match the voucher, so that the reservation never expires earlier than the voucher states.
+        expires = DateTimeOffset.FromUnixTimeSeconds((now + options.ReservationTtl).ToUnixTimeSeconds());
+        _reservations[peer] = (ip, expires);
+        return RelayStatus.Ok;
+    }
+
+    /// <summary>Returns the number of active reservations.</summary>
+    public int CountReservations(DateTimeOffset now)
+    {
+        DropExpired(now);
+        return _reservations.Count;
+    }
+
+    /// <summary>Returns whether the peer has an active reservation.</summary>
+    public bool HasReservation(PeerId peer, DateTimeOffset now) => _reservations.TryGetValue(peer, out var r) && r.Expires > now;
+
+    /// <summary>Opens a circuit. Pass the circuit to <see cref="CloseCircuit"/> when it closes.</summary>
+    public RelayStatus OpenCircuit(PeerId source, PeerId target, string ip, DateTimeOffset now, out Circuit? circuit)
+    {
+        circuit = null;
+        if (!_rateLimiter.TryTake(ip, now))
+        {
+            return RelayStatus.ResourceLimitExceeded;
+        }
+
+        if (source == target)
+        {
+            return RelayStatus.PermissionDenied;
+        }
+
+        if (!HasReservation(target, now))
+        {
+            return RelayStatus.NoReservation;
+        }
+
+        if (
+            CircuitCount >= options.MaxCircuits
+            || _circuitsFrom.GetValueOrDefault(source) >= options.MaxCircuitsPerPeer
+            || _circuitsTo.GetValueOrDefault(target) >= options.MaxCircuitsPerPeer
+        )
+        {
+            return RelayStatus.ResourceLimitExceeded;
+        }
+
+        CircuitCount++;
+        _circuitsFrom[source] = _circuitsFrom.GetValueOrDefault(source) + 1;
+        _circuitsTo[target] = _circuitsTo.GetValueOrDefault(target) + 1;
+        circuit = new Circuit(source, target);
+        return RelayStatus.Ok;
+    }
+
+    /// <summary>Releases a closed circuit. Call this exactly once per circuit.</summary>
+    public void CloseCircuit(Circuit circuit)
+    {
+        CircuitCount--;
+        Decrement(_circuitsFrom, circuit.Source);
+        Decrement(_circuitsTo, circuit.Target);
+    }
+
+    /// <summary>Removes a peer's reservation after its last connection closes.</summary>
+    public void RemoveReservation(PeerId peer) => _reservations.Remove(peer);
+
+    private static void Decrement(Dictionary<PeerId, int> counts, PeerId peer)
+    {
+        if (--counts[peer] == 0)
+        {
+            counts.Remove(peer);
+        }
+    }
+
+    private void DropExpired(DateTimeOffset now)
+    {
+        foreach (var (peer, reservation) in _reservations)
+        {
+            if (reservation.Expires <= now)
+            {
+                _reservations.Remove(peer);
+            }
+        }
+    }
+}
