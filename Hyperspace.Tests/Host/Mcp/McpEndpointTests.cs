@@ -157,6 +157,9 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         );
         Assert.Equal(before, await PaidAsync());
 
+        // The deposit covers all payments below. Without it, the trace would also list the attempt that precedes each top-up.
+        await _buyer.CallAsync("micropayments.channel.open", new() { ["payee"] = _seller.PeerId.ToString(), ["budget"] = 1 });
+
         // Repeating a payment after the first one has returned makes a second payment.
         for (var i = 1; i <= 2; i++)
         {
