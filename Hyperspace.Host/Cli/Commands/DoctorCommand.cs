@@ -23,8 +23,8 @@ internal static class DoctorCommand
         var options = new StartOptions();
         var command = new Command(
             "doctor",
-            "Diagnose problems and suggest fixes. The peer can be running or stopped. By default, the options from the peer's last start are used. "
-                + "If the peer fails to start, pass the same options that you passed to 'start'."
+            "Diagnose problems and suggest fixes. The peer can be running or stopped. "
+                + "If the peer fails to start, pass the same options that you passed to 'start' (default: the options of the last start)."
         );
         foreach (var option in options.All)
         {

@@ -29,7 +29,7 @@ internal static class LearningCommands
             Arity = ArgumentArity.ZeroOrOne,
         };
         var limit = CreateLimitOption(20);
-        return new Command("task-types", "List the task types that this peer or its neighbors subscribe to.") { query, limit }.WithApiCall(
+        return new Command("task-types", "List task types that this peer or its neighbors follow.") { query, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("learning.taskTypes", new JsonObject { ["query"] = parsed.GetValue(query), ["limit"] = parsed.GetValue(limit) }, ct),
             result => Print.Table(result, ["taskType", "followed", "peers", "score"])
