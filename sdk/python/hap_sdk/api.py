@@ -1076,7 +1076,7 @@ class Settlement(Record):
 
 
 class SettlementLine(Record):
-    """One line of a settlement statement: the net debt between the peer that issued the statement and one other peer."""
+    """One line of a settlement statement. It gives the net debt between the statement's author and one counterparty."""
 
     counterparty: str
     """The peer ID of the counterparty."""
@@ -1110,7 +1110,7 @@ class SettlementPair(Record):
 
 
 class Settlements(Record):
-    """The settlements of this peer and of other peers."""
+    """The net debt statements issued by this peer and by other peers."""
 
     own: List[Settlement]
     """This peer's settlements, newest first."""

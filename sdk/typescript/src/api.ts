@@ -182,7 +182,7 @@ export interface Api {
     balances(params?: LedgerBalancesParams, options?: CallOptions): Promise<AccountBalances>
     /** Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically on a schedule. */
     closeRound(params?: Record<string, never>, options?: CallOptions): Promise<Settlement>
-    /** Returns the remaining credit that this peer extends to another peer, per currency. Any amount that this peer owes is deducted from the other peer's debt. The other peer is shown the same figures. */
+    /** Returns how much more another peer may owe this peer on credit, per currency. Debts in the opposite direction are deducted from the amount owed. Both peers see the same figures. */
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
     /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
@@ -326,7 +326,7 @@ export interface Api {
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
     /** Lists the tools that this peer offers. */
     list(params?: Record<string, never>, options?: CallOptions): Promise<Tool[]>
-    /** Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. A caller that agreed to an earlier, lower price gets the error PRICE_CHANGED and pays nothing. */
+    /** Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing. */
     price(params: ToolPriceParams, options?: CallOptions): Promise<ToolName>
     /** Registers a tool on this peer and offers it to the network. Replaces any tool with the same name. */
     register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolName>
@@ -2057,7 +2057,7 @@ export interface Settlement {
   lines: SettlementLine[]
 }
 
-/** One line of a settlement statement: the net debt between the peer that issued the statement and one other peer. */
+/** One line of a settlement statement. It gives the net debt between the statement's author and one counterparty. */
 export interface SettlementLine {
   /** The peer ID of the counterparty. */
   counterparty: string
@@ -2089,7 +2089,7 @@ export interface SettlementPair {
   positionsAgree: boolean
 }
 
-/** The settlements of this peer and of other peers. */
+/** The net debt statements issued by this peer and by other peers. */
 export interface Settlements {
   /** This peer's settlements, newest first. */
   own: Settlement[]

@@ -303,8 +303,8 @@ class LedgerMethods(Methods):
         return await self._caller.call("ledger.closeRound", {}, api.Settlement)
 
     async def credit(self, peer: str) -> List[api.Credit]:
-        """Returns the remaining credit that this peer extends to another peer, per currency. Any amount that this peer owes is deducted
-        from the other peer's debt. The other peer is shown the same figures.
+        """Returns how much more another peer may owe this peer on credit, per currency. Debts in the opposite direction are deducted
+        from the amount owed. Both peers see the same figures.
 
         peer: The ID of the other peer.
         """
@@ -1215,8 +1215,8 @@ class ToolMethods(Methods):
         return await self._caller.call("tool.list", {}, api.Tool)
 
     async def price(self, name: str, price: api.Amount, *, currency: Optional[str] = None) -> api.ToolName:
-        """Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. A caller that agreed to an
-        earlier, lower price gets the error PRICE_CHANGED and pays nothing.
+        """Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to
+        an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing.
 
         name: The tool's name or ID.
         price: The price per call, or per per_tokens tokens for a streaming tool. Use 0 for a free tool.
