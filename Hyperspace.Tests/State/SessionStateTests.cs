@@ -169,7 +169,7 @@ public class SessionStateTests
         );
         state = SessionState.Apply(state, state.DecideRefund(back)!);
         Assert.Equal((Micro(20), Micro(80)), (state.Spent, state.Remaining));
-        Assert.Equal((Micro(0), "TIMEOUT. 0.00001 USDC was refunded."), (state.Trace[0].Cost, state.Trace[0].Error));
+        Assert.Equal((Micro(0), "TIMEOUT. The amount of 0.00001 USDC was refunded."), (state.Trace[0].Cost, state.Trace[0].Error));
         Assert.Null(state.DecideRefund(back));
 
         state = SessionState.Apply(state, state.DecideRefund(back with { RequestId = "b", Refunded = Micro(0) })!);
