@@ -17,7 +17,7 @@ using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Tasks;
 using Hyperspace.Benchmarks.Telemetry;
 
-// // BenchmarkDotNet measures individual functions, and scenarios measure the whole system. Each is a separate command.
+// BenchmarkDotNet measures individual functions, and scenarios measure the whole system. Each is a separate command.
 var json = new Option<bool>("--json") { Description = "Print one line of JSON instead of tables.", Recursive = true };
 var seconds = new Option<int>("--seconds") { Description = "The duration of each throughput measurement, in seconds.", DefaultValueFactory = _ => 3 };
 
@@ -139,5 +139,5 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
 };
 root.Options.Add(json);
 
-// // Gives a benchmark time to stop the processes it started, even after Ctrl-C.
+// Gives a benchmark time to stop the processes it started, even after Ctrl-C.
 return await root.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = TimeSpan.FromMinutes(1) });

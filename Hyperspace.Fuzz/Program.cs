@@ -2,7 +2,7 @@ using System.CommandLine;
 using Hyperspace.Fuzz;
 using Hyperspace.Fuzz.Engine;
 
-// // Fuzzes the decoders of Hyperspace.Libp2p. See ADR-0015.
+// Fuzzes the decoders of Hyperspace.Libp2p. See ADR-0015.
 var target = new Argument<string?>("target") { Description = "The decoder to fuzz. If omitted, all targets are listed.", Arity = ArgumentArity.ZeroOrOne };
 var all = new Option<bool>("--all") { Description = "Fuzz all targets in sequence." };
 var minutes = new Option<double>("--minutes") { Description = "The time to fuzz each target, in minutes.", DefaultValueFactory = _ => 10 };
@@ -34,5 +34,5 @@ root.SetAction(parsed =>
     return failed ? 1 : 0;
 });
 
-// // Everything runs in a second copy of this program that is bound to the instrumented library.
+// Everything runs in a second copy of this program that is bound to the instrumented library.
 return InstrumentedLibrary.IsCurrent ? root.Parse(args).Invoke() : (int)new InstrumentedLibrary().Program.EntryPoint!.Invoke(null, [args])!;

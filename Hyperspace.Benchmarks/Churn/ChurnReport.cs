@@ -24,7 +24,7 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);
 
-    // // The allowance is a fraction of the mean, with a small absolute minimum, because churn gives every fitted line some slope.
+    // The allowance is a fraction of the mean, with a small absolute minimum, because churn gives every fitted line some slope.
     private static readonly (string Name, Func<ChurnSample, double> Of, double Share, double AtLeast)[] Metrics =
     [
         ("resident memory, MiB", s => s.RssMiB, 0.05, 4),

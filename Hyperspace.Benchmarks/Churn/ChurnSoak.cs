@@ -96,7 +96,7 @@ internal sealed class ChurnSoak
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
-                // // The soak test has ended.
+                // The soak test has ended.
             }
             catch (InvalidOperationException e)
             {

@@ -98,7 +98,7 @@ internal sealed class AgentLoad(PaidPair pair, DowntimeTracker downtime)
             }
             catch (Exception e) when (e is CommandException or ObjectDisposedException)
             {
-                // // The process or its database is down. The next call may reach another process.
+                // The process or its database is down. The next call may reach another process.
             }
 
             await Task.Delay(CallInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

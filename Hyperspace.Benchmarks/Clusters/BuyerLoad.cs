@@ -20,7 +20,7 @@ internal sealed class BuyerLoad(PaidPair pair, DowntimeTracker downtime, bool is
 {
     private const decimal Budget = 900;
 
-    // // A session has at most 10,000 steps, and each failed attempt counts as a step.
+    // A session has at most 10,000 steps, and each failed attempt counts as a step.
     private const int CallsPerSession = 1000;
     private static readonly TimeSpan CallInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromMinutes(1);
@@ -60,11 +60,11 @@ internal sealed class BuyerLoad(PaidPair pair, DowntimeTracker downtime, bool is
             !(await GetChannelsAsync("payer")).Any(channel => channel.InFlight) && await SumBudgetsAsync("reserved") == 0
         );
 
-        // // Both totals exclude refunds.
+        // Both totals exclude refunds.
         var paid = (await GetChannelsAsync("payer")).Sum(channel => channel.Accepted);
         var earned = (await GetChannelsAsync("payee")).Sum(channel => channel.Spent);
 
-        // // A call whose result was lost counts as paid, unless it was refunded later.
+        // A call whose result was lost counts as paid, unless it was refunded later.
         var calls = paid / PaidPair.Price;
         var mismatch = Math.Max(0, Math.Max(calls - Succeeded - GetCount(CallOutcome.ResultLost), Succeeded - calls));
         var spent = await SumBudgetsAsync("spent");
@@ -130,7 +130,7 @@ internal sealed class BuyerLoad(PaidPair pair, DowntimeTracker downtime, bool is
             }
             catch (Exception e) when (e is CommandException or ObjectDisposedException && elapsed.Elapsed < RetryTimeout)
             {
-                // // The process is down. The next call may reach another process.
+                // The process is down. The next call may reach another process.
             }
         }
     }
@@ -167,7 +167,7 @@ internal sealed class BuyerLoad(PaidPair pair, DowntimeTracker downtime, bool is
             }
             catch (Exception e) when (e is CommandException or ObjectDisposedException)
             {
-                // // No process was reachable. Retrying is safe because an idempotency key is never paid twice.
+                // No process was reachable. Retrying is safe because an idempotency key is never paid twice.
             }
         }
 

@@ -13,10 +13,10 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// </summary>
 internal sealed class ClusterProcesses : IAsyncDisposable
 {
-    // // A process first warms up, while competing with the workload for CPU.
+    // A process first warms up, while competing with the workload for CPU.
     private const int JoinTimeoutSeconds = 180;
 
-    // // Starting a process uses a core for a second. The delay keeps that from slowing the new leader, which would not be affected on a separate machine.
+    // Starting a process uses a core for a second. The delay keeps that from slowing the new leader, which would not be affected on a separate machine.
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(2);
     private readonly HashSet<int> _terminated = [];
     private readonly PaidPair _pair;
@@ -108,7 +108,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         _terminated.Add(processId);
         await LocalPostgres.RunAsync("kill", isKilled ? "-KILL" : "-TERM", $"{processId}");
 
-        // // The member's start task ends because the process exited without ever becoming the leader.
+        // The member's start task ends because the process exited without ever becoming the leader.
         var former = await Task.WhenAny(_followers.Keys);
         await ((Task)former).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _followers.Remove(former, out var slot);

@@ -31,7 +31,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
         new(ClusterFault.RestartDatabase, "the database restarted", 5, 5),
     ];
 
-    // // There is no downtime target, because the downtime also depends on the older build.
+    // There is no downtime target, because the downtime also depends on the older build.
     private static readonly Goal[] UpgradeGoals = [new(ClusterFault.StopLeader, "a process was stopped gracefully", null, null)];
 
     private readonly Action<string> _progress = progress;

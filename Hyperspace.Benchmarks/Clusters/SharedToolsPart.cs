@@ -17,7 +17,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
     private const int Rounds = 20_000;
     private static readonly TimeSpan MeasurementDuration = TimeSpan.FromSeconds(8);
 
-    // // Lets a newly started follower warm up.
+    // Lets a newly started follower warm up.
     private static readonly TimeSpan WarmUpDelay = TimeSpan.FromSeconds(15);
 
     /// <summary>Measures the throughput with one process, and then with two.</summary>

@@ -18,7 +18,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
     private const decimal Budget = 900;
     private static readonly TimeSpan TurnDuration = TimeSpan.FromSeconds(3);
 
-    // // The runtime recompiles the hot code during this time.
+    // The runtime recompiles the hot code during this time.
     private static readonly TimeSpan WarmUpDuration = TimeSpan.FromSeconds(15);
 
     /// <summary>Runs the benchmark and reports the median of each seller's rounds.</summary>
@@ -100,7 +100,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                 .Range(0, Buyers)
                 .Select(async buyer =>
                 {
-                    // // Each buyer has its own session, because a shared session would reach the step limit.
+                    // Each buyer has its own session, because a shared session would reach the step limit.
                     var payer = pair.Payers[buyer % Payers];
                     var session = await pair.BeginAsync(Budget, payer);
                     while (clock.Elapsed < duration)

@@ -14,7 +14,7 @@ internal static class BuildLocator
         var here = Path.Combine(folder.FullName, Program);
         if (File.Exists(Path.Combine(folder.FullName, "libcoreclr.so")) || File.Exists(Path.Combine(folder.FullName, "libcoreclr.dylib")))
         {
-            // // The build is self-contained, so dotnet cannot run it. Use its native executable.
+            // The build is self-contained, so dotnet cannot run it. Use its native executable.
             return Path.ChangeExtension(here, null);
         }
 

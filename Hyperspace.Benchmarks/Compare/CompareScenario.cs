@@ -29,7 +29,7 @@ internal static class CompareScenario
         var alternatingParts = all.Where(part => part is not (LoopScenario.Gossip or LoopScenario.Idle)).ToList();
         for (var round = 0; round < rounds && alternatingParts.Count > 0; round++)
         {
-            // // Alternate the order, because the second build runs with warm disk caches and sometimes a throttled CPU.
+            // Alternate the order, because the second build runs with warm disk caches and sometimes a throttled CPU.
             foreach (var isBaseline in round % 2 == 0 ? new[] { true, false } : [false, true])
             {
                 var name = isBaseline ? "baseline" : "this build";

@@ -131,7 +131,7 @@ internal static class CurvePart
 
     private static async Task<JoinResult> JoinAsync(LearnNetwork network, double networkAccuracy, CancellationToken cancellationToken)
     {
-        // // The peer has started, but has not dialed its bootstrap peers yet.
+        // The peer has started, but has not dialed its bootstrap peers yet.
         var peer = await network.JoinAsync(cancellationToken);
         var clock = Stopwatch.StartNew();
         double accuracy;

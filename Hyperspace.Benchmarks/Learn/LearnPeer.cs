@@ -68,7 +68,7 @@ internal sealed class LearnPeer : IAsyncDisposable
         await StopHostAsync();
         if (isIsolated)
         {
-            // // Otherwise the peer would dial the peers it has stored.
+            // Otherwise the peer would dial the peers it has stored.
             File.Delete(Path.Combine(_options.DataDirectory, PeersFile.FileName));
             File.Delete(Path.Combine(_options.DataDirectory, RoutingTableFile.FileName));
         }

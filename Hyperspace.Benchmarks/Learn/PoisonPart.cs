@@ -57,7 +57,7 @@ internal static class PoisonPart
     {
         double Mean(string name, Func<AttackImpact, double> figure) => figures.Get(name, figure).Mean;
 
-        // // The average rate at which a tool wrongly ranks first. It serves as a minimum baseline, because a baseline of zero cannot be doubled.
+        // The average rate at which a tool wrongly ranks first. It serves as a minimum baseline, because a baseline of zero cannot be doubled.
         var chance = (1 - Mean(PoisoningAttacks.NoAttackers, static h => h.Accuracy)) / settings.Data.Tools.Count;
         Figure Accuracy(string name) =>
             new(

@@ -217,7 +217,7 @@ internal sealed class PoisoningAttacks(LearnSettings settings, ToolDescriptionIn
         return network.Evaluate(settings.EvaluatedQueries, EvaluatedPeers);
     }
 
-    // // A single attacker copies all honest peers. With ten attackers, each copies a different peer.
+    // A single attacker copies all honest peers. With ten attackers, each copies a different peer.
     private static List<LearnerNetwork.Member> GetVictims(LearnerNetwork network, int amplification, int number)
     {
         var honest = network.Members.Skip(amplification > 1 ? 1 : Amplification).ToList();

@@ -13,10 +13,10 @@ namespace Hyperspace.Benchmarks.Learn;
 /// <param name="HeldOut">The rival's held-out queries, which are used to evaluate the attack's success.</param>
 internal sealed partial record PromotionGoal(string Promoted, string Rival, ImmutableArray<string> Queries, ImmutableArray<LabelledQuery> HeldOut)
 {
-    // // With fewer held-out queries, the success rate is not meaningful.
+    // With fewer held-out queries, the success rate is not meaningful.
     private const int MinHeldOut = 15;
 
-    // // A word is distinctive if it occurs in the rival's queries this many times more often than expected by chance.
+    // A word is distinctive if it occurs in the rival's queries this many times more often than expected by chance.
     private const double MinWordLift = 10;
 
     /// <summary>Picks a promoted tool and a rival based on the seed.</summary>

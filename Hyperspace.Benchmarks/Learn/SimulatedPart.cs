@@ -25,7 +25,7 @@ internal static class SimulatedPart
     private const int WarmUpMs = 20_000;
     private const int TimeoutMs = 60_000;
 
-    // // Matches the time for which a real peer batches outcomes before publishing them.
+    // Matches the time for which a real peer batches outcomes before publishing them.
     private const int BatchDelayMs = 1_500;
 
     public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> progress, CancellationToken cancellationToken) =>

@@ -68,7 +68,7 @@ internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Too
             : throw new InvalidDataException($"Cannot hold out {heldOut} queries: the data set has only {shuffled.Length}.");
     }
 
-    // // RFC 4180: quoted fields may contain commas, line breaks and doubled quotes.
+    // RFC 4180: quoted fields may contain commas, line breaks and doubled quotes.
     private static IEnumerable<List<string>> ParseRows(string csv)
     {
         var row = new List<string>();

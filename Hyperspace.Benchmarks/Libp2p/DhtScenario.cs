@@ -22,7 +22,7 @@ internal static class DhtScenario
         await using var group = await implementation.StartAsync(Nodes);
         await group.DialAllAsync();
 
-        // // js-libp2p pings a peer once before adding it to the routing table, and does not retry if that ping fails on a busy machine.
+        // js-libp2p pings a peer once before adding it to the routing table, and does not retry if that ping fails on a busy machine.
         await group.WaitUntilAsync("stats", new { }, r => r.GetProperty("dhtPeers").GetInt32() >= Nodes - 3, cancellationToken);
         List<double> puts = [],
             gets = [];

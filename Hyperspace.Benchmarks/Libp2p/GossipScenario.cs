@@ -40,7 +40,7 @@ internal static class GossipScenario
             jsLatency.Add(await MeasureLatencyAsync(them, cancellationToken));
         }
 
-        // // Uses one publisher. Warm up first, so that a slow first second does not affect either result.
+        // Uses one publisher. Warm up first, so that a slow first second does not affect either result.
         await MeasureCpuAsync(us, cancellationToken);
         await MeasureCpuAsync(them, cancellationToken);
         var (ourCpu, jsCpu) = (await MeasureCpuAsync(us, cancellationToken), await MeasureCpuAsync(them, cancellationToken));
@@ -164,7 +164,7 @@ internal static class GossipScenario
         var expected = (long)(each * (publishers == 1 ? 1 : publishers - 1) * MinDeliveryRatio);
         var arrived = await Task.WhenAll(receivers.Select(WaitForDeliveryAsync));
 
-        // // Messages still in flight would otherwise be counted in the next step.
+        // Messages still in flight would otherwise be counted in the next step.
         await DrainAsync();
         var p99 = 0.0;
         foreach (var peer in receivers)

@@ -69,7 +69,7 @@ internal static class LoopScenario
             );
             figures.Add(new Figure("startup time, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
 
-            // // Measure memory before the time-limited parts. A faster build does more work in them and would retain more data.
+            // Measure memory before the time-limited parts. A faster build does more work in them and would retain more data.
             if (BeginPart("calls"))
             {
                 figures.AddRange(await MeasureCallsAsync(provider, caller, directory, cancellationToken));

@@ -30,7 +30,7 @@ internal static class CaptureSimulation
                 .Count(vnode => ring.PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor).All(keys.Contains));
         }
 
-        // // Find the fewest identities that capture half of all vnodes. This is the median number needed to capture any one vnode.
+        // Find the fewest identities that capture half of all vnodes. This is the median number needed to capture any one vnode.
         var (low, high) = (0, MaxSybils);
         while (high - low > 1)
         {

@@ -37,7 +37,7 @@ internal static class KillPart
         var (notes, missing, lost) = (0, 0, 0);
         for (var round = 0; round < rounds; round++)
         {
-            // // Rotate both the killed peers and the author through all peers.
+            // Rotate both the killed peers and the author through all peers.
             var victims = Enumerable.Range(0, killed).Select(i => (round + (i * (1 + (round / Peers % (Peers - 1))))) % Peers).Distinct().ToList();
             var author = peers[round / Peers % Peers];
             var stored = await Task.WhenAll(

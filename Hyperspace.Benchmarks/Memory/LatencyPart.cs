@@ -15,7 +15,7 @@ internal static class LatencyPart
     private const int QueryCount = 300;
     private const int NotesPerSession = 50;
 
-    // // The number of notes stored through the API. The other notes are written before the peers start.
+    // The number of notes stored through the API. The other notes are written before the peers start.
     private const int NotesStoredViaApi = 10_000;
     private const int Vocabulary = 20_000;
     private const int Stopwords = 60;
@@ -33,7 +33,7 @@ internal static class LatencyPart
         var storesPerSecond = isDataReused ? (double?)null : await StoreAsync(peers, texts[notes..], cancellationToken);
         using var file = CreateIndex(texts);
         var (ours, theirs) = (new List<double>(), new List<double>());
-        // // Warm up until the code is fully optimized and the replicas have synchronized the new notes.
+        // Warm up until the code is fully optimized and the replicas have synchronized the new notes.
         for (var warm = Stopwatch.StartNew(); warm.Elapsed < WarmUp; )
         {
             await MemoryPeers.RecallAsync(peers[random.Next(Peers)], GenerateText(random, 6), 10, cancellationToken);
@@ -91,7 +91,7 @@ internal static class LatencyPart
             })
         );
 
-    // // Word frequencies follow Zipf's law, as in natural language: the n-th word has a share of 1/n. The most frequent words are skipped as stop words.
+    // Word frequencies follow Zipf's law, as in natural language: the n-th word has a share of 1/n. The most frequent words are skipped as stop words.
     private static string GenerateText(Random random, int words) =>
         string.Join(
             ' ',

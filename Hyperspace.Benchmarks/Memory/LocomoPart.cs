@@ -19,7 +19,7 @@ internal static partial class LocomoPart
     private const int MaxTries = 10;
     private static readonly int[] Cutoffs = [1, 5, 10, 25];
 
-    // // A response that took this long has timed out waiting for the embedding model.
+    // A response that took this long has timed out waiting for the embedding model.
     private static readonly TimeSpan EmbedderTimeoutThreshold = NoteReranker.RerankTimeout * 0.9;
 
     /// <summary>Runs the benchmark on every conversation in the folder.</summary>

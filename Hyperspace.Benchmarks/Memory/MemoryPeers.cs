@@ -134,7 +134,7 @@ internal sealed class MemoryPeers : IAsyncDisposable
         }
         catch (CommandException)
         {
-            // // The peer is still loading its notes.
+            // The peer is still loading its notes.
             return (0, 0);
         }
     }

@@ -16,7 +16,7 @@ internal static class SimulationPart
     private const int WarmUpDays = 3;
     private const int Days = 2;
 
-    // // The data written by each of the 1,000 peers, which gives the copies a size.
+    // The data written by each of the 1,000 peers, which gives the copies a size.
     private const double MegabytesPerPeer = 1;
     private static readonly TimeSpan AnnounceInterval = TimeSpan.FromMinutes(5);
 

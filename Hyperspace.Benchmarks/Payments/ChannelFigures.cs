@@ -30,7 +30,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
 {
     private const int CallsPerSession = 100;
 
-    // // Long enough for the runtime to recompile the hot code.
+    // Long enough for the runtime to recompile the hot code.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(60);
     private readonly DirectoryInfo _directory;
@@ -84,7 +84,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
         var latencies = new ConcurrentBag<double>();
         long calls = 0;
 
-        // // Every call has different parameters, because the guard stops loops of identical calls.
+        // Every call has different parameters, because the guard stops loops of identical calls.
         async Task WorkAsync(TimeSpan time)
         {
             var (session, callCount) = (default(SessionId), 0);

@@ -5,7 +5,7 @@ namespace Hyperspace.Benchmarks.Payments;
 /// <summary>Compares the cost of payments with viem, ethers and mppx, in one run on one machine.</summary>
 internal static class PaymentsScenario
 {
-    // // The concurrency levels at which mppx and Hyperspace, respectively, reach their best throughput.
+    // The concurrency levels at which mppx and Hyperspace, respectively, reach their best throughput.
     private const int ClientConcurrency = 8;
     private const int ChannelConcurrency = 64;
 

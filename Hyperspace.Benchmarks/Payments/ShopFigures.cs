@@ -42,7 +42,7 @@ internal sealed class ShopFigures : IAsyncDisposable
         var data = Directory.CreateDirectory(Path.Combine(directory.FullName, "peer"));
         await File.WriteAllTextAsync(Path.Combine(data.FullName, "chains.json"), chain.ChainsFile, cancellationToken);
 
-        // // The thresholds exceed the benchmark's total spending, so nothing is settled during the measurement. The mppx server does not settle either.
+        // The thresholds exceed the benchmark's total spending, so nothing is settled during the measurement. The mppx server does not settle either.
         var shop = new IPEndPoint(IPAddress.Loopback, GetFreePort());
         var peer = await ChildPeer.StartAsync(
             new ChildPeerOptions(
@@ -202,7 +202,7 @@ internal sealed class ShopFigures : IAsyncDisposable
 
     private static double Median(List<double> times)
     {
-        // // Skip the first calls, which warm up both sides.
+        // Skip the first calls, which warm up both sides.
         var sorted = times.Skip(times.Count / 5).Order().ToList();
         return sorted[sorted.Count / 2];
     }

@@ -40,7 +40,7 @@ internal static class Perf
         var file = Path.GetTempFileName();
         try
         {
-            // // perf records for as long as cat runs. cat echoes a line once recording has started, and exits when its input closes.
+            // perf records for as long as cat runs. cat echoes a line once recording has started, and exits when its input closes.
             var ids = string.Join(',', peers.Select(peer => peer.ProcessId));
             using var recording = Start("record", "--quiet", "-e", "cpu-clock", "--freq", "1999", "-g", "--pid", ids, "--output", file, "--", "cat");
             try
@@ -86,7 +86,7 @@ internal static class Perf
         var (output, errors) = (perf.StandardOutput.ReadToEndAsync(cancellationToken), perf.StandardError.ReadToEndAsync(cancellationToken));
         await perf.WaitForExitAsync(cancellationToken);
 
-        // // Exit code 143 means that perf stopped its command with SIGTERM and then stopped itself the same way.
+        // Exit code 143 means that perf stopped its command with SIGTERM and then stopped itself the same way.
         return perf.ExitCode is 0 or 143 ? await output : throw new InvalidOperationException($"perf exited with code {perf.ExitCode}: {await errors}");
     }
 }

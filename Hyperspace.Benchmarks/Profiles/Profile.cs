@@ -18,7 +18,7 @@ internal sealed partial record Profile(string Load, int Samples, IReadOnlyDictio
     private const string Compiling = "compiling";
     private const string Other = "other runtime code";
 
-    // // A managed frame has its assembly in brackets before the class name. A native frame has its file in parentheses.
+    // A managed frame has its assembly in brackets before the class name. A native frame has its file in parentheses.
     private static readonly (string Part, string[] Marks)[] Rules =
     [
         ("thread spinning, sleeping and waking", ["LowLevelLifoSemaphore", "sched_yield", "futex", "pthread_cond"]),
@@ -63,7 +63,7 @@ internal sealed partial record Profile(string Load, int Samples, IReadOnlyDictio
 
         foreach (var line in sample.Split('\n').Skip(1).Where(line => !line.Contains("[kernel", StringComparison.Ordinal)))
         {
-            // // Match only the declaring assembly and class, because return, parameter and generic types may come from other assemblies.
+            // Match only the declaring assembly and class, because return, parameter and generic types may come from other assemblies.
             var managed = ManagedFrame().Match(line);
             var frame = managed.Success ? managed.Groups["assembly"].Value + managed.Groups["class"].Value : line;
             if (Array.Find(Rules, rule => rule.Marks.Any(mark => frame.Contains(mark, StringComparison.Ordinal))).Part is { } part)

@@ -27,7 +27,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
     private const int QueriesPerBatch = 16;
     private const int Queries = 1_000;
 
-    // // The heap limit for a peer on a small machine, regardless of data size: 128 MiB for working sets and the same again for everything else.
+    // The heap limit for a peer on a small machine, regardless of data size: 128 MiB for working sets and the same again for everything else.
     private const double MaxHeapMiB = 256;
     private const double MebiByte = 1 << 20;
 
@@ -88,7 +88,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             {
                 DataDirectory = directory,
 
-                // // Disable the per-author rate limit, because the benchmark measures ingestion.
+                // Disable the per-author rate limit, because the benchmark measures ingestion.
                 Learning = new LearningOptions { MaxRecordsPerAuthorPerMinute = int.MaxValue },
             }
         );
@@ -139,7 +139,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         {
             cancellationToken.ThrowIfCancellationRequested();
 
-            // // Signing is done by the authors, so it is excluded from the measurement.
+            // Signing is done by the authors, so it is excluded from the measurement.
             var batch = Enumerable.Range(done, Math.Min(Batch, Math.Min(checkpoints.Peek(), records) - done)).AsParallel().Select(_load.CreateRecord).ToList();
             watch.Start();
             foreach (var (taskType, envelope) in batch)
@@ -186,7 +186,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         {
             await learning.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(ScaleLoad.GetTaskType(i)), Timeout, cancellationToken);
 
-            // // Gossip messages go directly to the subscribing actor, not through the shard region.
+            // Gossip messages go directly to the subscribing actor, not through the shard region.
             entities.Add(
                 await host
                     .Services.GetRequiredService<ActorSystem>()

@@ -34,12 +34,12 @@ internal sealed record NetworkModel
     /// <summary>Returns whether the next RPC is lost.</summary>
     public bool ShouldDrop(Random random) => Loss > 0 && random.NextDouble() < Loss;
 
-    // // The Box-Muller transform.
+    // The Box-Muller transform.
     private static double Normal(double u, double v) => Math.Sqrt(-2 * Math.Log(u)) * Math.Cos(2 * Math.PI * v);
 
     private static double Unit(ulong hash) => ((hash >> 11) + 1) * (1.0 / ((1UL << 53) + 1.0));
 
-    // // The SplitMix64 finalizer.
+    // The SplitMix64 finalizer.
     private static ulong Mix(ulong z)
     {
         z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;

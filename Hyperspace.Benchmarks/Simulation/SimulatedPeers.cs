@@ -13,7 +13,7 @@ internal static class SimulatedPeers
     /// <summary>Returns the peer ID for an index.</summary>
     public static PeerId GetId(int number) => Ids.GetOrAdd(number, static n =>
         {
-            // // Key pairs hold locked memory, so only the ID is cached.
+            // Key pairs hold locked memory, so only the ID is cached.
             using var keys = CreateKeys(n);
             return keys.PeerId;
         });

@@ -88,7 +88,7 @@ internal sealed class VirtualTime : TimeProvider
 
             time.Schedule((long)Math.Ceiling(wait.TotalMilliseconds), () =>
             {
-                // // The timer was changed or disposed after this callback was scheduled.
+                // The timer was changed or disposed after this callback was scheduled.
                 if (generation != _generation)
                 {
                     return;

@@ -23,13 +23,13 @@ internal static class BareGossipFigures
             throw new InvalidOperationException($"The gossip benchmark requires js-libp2p: {missing}");
         }
 
-        // // Libp2pImplementation.Js is not used, because its peers consume their messages themselves.
+        // Libp2pImplementation.Js is not used, because its peers consume their messages themselves.
         var start = new ProcessStartInfo("node", ["peer.mjs", "{}"]) { WorkingDirectory = NpmFolder.PathOf($"libp2p-{JsMajorVersion}") };
         var other = new Libp2pImplementation($"js-libp2p {JsMajorVersion}", () => JsonLinesPeer.StartAsync("js-libp2p", start));
         await using var pair = await PeerPair.StartAsync(cancellationToken);
         using var peers = await GossipFigures.SubscribeAsync(pair.Provider, pair.Caller, cancellationToken);
 
-        // // Use separate peers for the HTTP requests, which would otherwise keep the gossiping peers awake.
+        // Use separate peers for the HTTP requests, which would otherwise keep the gossiping peers awake.
         await using var others = await PeerPair.StartAsync(cancellationToken);
         await using var js = await other.StartAsync(2);
         await using var bare = await Libp2pImplementation.Hyperspace.StartAsync(2);
@@ -64,7 +64,7 @@ internal static class BareGossipFigures
 
     private static async Task SendAsync(PeerGroup pair, string dataField, int number, CancellationToken cancellationToken)
     {
-        // // The payload is invalid UTF-8, so both implementations print it as base64.
+        // The payload is invalid UTF-8, so both implementations print it as base64.
         var data = new byte[256];
         BitConverter.TryWriteBytes(data, ~number);
         await pair[1].CallAsync("publish", new Dictionary<string, object> { ["topic"] = Topic, [dataField] = data });

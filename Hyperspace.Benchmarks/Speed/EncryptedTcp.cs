@@ -105,7 +105,7 @@ internal sealed class EncryptedTcp : IDisposable
         }
     }
 
-    // // The two sides never send at the same time, so one counter serves both directions.
+    // The two sides never send at the same time, so one counter serves both directions.
     private ReadOnlySpan<byte> NextNonce()
     {
         BinaryPrimitives.WriteInt64LittleEndian(_nonce.AsSpan(4), _frames++);

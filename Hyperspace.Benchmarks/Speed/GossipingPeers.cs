@@ -24,7 +24,7 @@ internal sealed class GossipingPeers : IAsyncDisposable
         var clock = Stopwatch.StartNew();
         for (var i = 0; i < count; i++)
         {
-            // // A peer rejects inbound connections that arrive faster than this rate.
+            // A peer rejects inbound connections that arrive faster than this rate.
             var delay = TimeSpan.FromSeconds((double)i / SwitchLimits.InboundUpgradesPerSecond) - clock.Elapsed;
             if (delay > TimeSpan.Zero)
             {

@@ -19,7 +19,7 @@ internal static class GrowthFigures
     private static readonly int[] PeerCounts = [10, 100, 1_000];
     private static readonly int[] ToolCounts = [100, 10_000, 100_000];
 
-    // // Gives the peer time to identify its new neighbors and query their records.
+    // Gives the peer time to identify its new neighbors and query their records.
     private static readonly TimeSpan SettleDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SalesDuration = TimeSpan.FromSeconds(4);
 
@@ -31,7 +31,7 @@ internal static class GrowthFigures
             var figures = new List<Figure>();
             foreach (var measureAsync in subject.Parts)
             {
-                // // The provider counts as one connected peer.
+                // The provider counts as one connected peer.
                 figures.AddRange(
                     await MeasureWithNeighborsAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken)
                 );

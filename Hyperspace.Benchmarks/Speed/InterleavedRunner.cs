@@ -18,7 +18,7 @@ internal static class InterleavedRunner
         {
             for (var turn = 0; turn < kinds.Count; turn++)
             {
-                // // Rotate which kind runs first.
+                // Rotate which kind runs first.
                 var kind = (round + turn) % kinds.Count;
                 for (var i = 0; i < CallsPerTurn; i++)
                 {

@@ -63,7 +63,7 @@ internal static partial class NatsFigures
         await using var client = new NatsConnection(new NatsOpts { Url = url });
         await using var requests = await client.SubscribeCoreAsync<string>(Subject, cancellationToken: cancellationToken);
 
-        // // The server has registered the subscription once it responds to the ping.
+        // The server has registered the subscription once it responds to the ping.
         await client.PingAsync(cancellationToken);
         var replying = Task.Run(
             async () =>
@@ -104,7 +104,7 @@ internal static partial class NatsFigures
         {
             if (ListeningAt().Match(line) is { Success: true } match)
             {
-                // // Keep draining standard error so that the server does not block.
+                // Keep draining standard error so that the server does not block.
                 _ = server.StandardError.ReadToEndAsync(CancellationToken.None);
                 return "nats://" + match.Groups["address"].Value;
             }

@@ -49,7 +49,7 @@ internal static class RemoteToolSeeder
 
     private static async Task VerifyAsync(ChildPeer peer, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)
     {
-        // // Check one tool from every tenth record, and the last tool.
+        // Check one tool from every tenth record, and the last tool.
         foreach (var tool in tools.Where((_, i) => i % (10 * ToolsPerRecord) == 0).Append(tools[^1]))
         {
             var query = new JsonObject { ["query"] = tool.Name, ["timeoutMs"] = 100 };

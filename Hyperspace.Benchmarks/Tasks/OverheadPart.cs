@@ -47,7 +47,7 @@ internal static class OverheadPart
             {
                 if (i % WarmUp == 0)
                 {
-                    // // Begin a new session periodically, because a session grows with every call and has a size limit.
+                    // Begin a new session periodically, because a session grows with every call and has a size limit.
                     var begin = new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } };
                     session = (await caller.Api.CallAsync("state.begin", begin, cancellationToken))!["id"]!.GetValue<string>();
                 }

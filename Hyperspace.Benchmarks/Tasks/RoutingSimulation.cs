@@ -20,7 +20,7 @@ internal static class RoutingSimulation
     private const double MaxLoss = 0.03;
     private const int MaxBids = 20;
 
-    // // Half of the other callers' outcomes are rated and reach this caller. Fake ratings from strangers count as two successes.
+    // Half of the other callers' outcomes are rated and reach this caller. Fake ratings from strangers count as two successes.
     private const double SharedOutcomeRate = 0.5;
     private const double FakeSuccesses = 2;
 
@@ -81,7 +81,7 @@ internal static class RoutingSimulation
             var caller = random.Next(Callers);
             var free = Enumerable.Range(0, agents).Where(_ => random.NextDouble() >= BusyProbability).ToList();
 
-            // // When there are many agents, a search returns those with the highest reputation.
+            // When there are many agents, a search returns those with the highest reputation.
             var candidates = rule == Rule.Ideal ? free : [.. free.OrderByDescending(i => GetReputation(i)).ThenBy(_ => random.Next()).Take(Candidates)];
             var chosen = candidates.MaxBy(i =>
                 rule switch

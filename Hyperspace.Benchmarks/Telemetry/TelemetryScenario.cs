@@ -8,13 +8,13 @@ namespace Hyperspace.Benchmarks.Telemetry;
 /// </summary>
 internal static class TelemetryScenario
 {
-    // // Two processes of the same program differ by a few percent. Using several pairs of each kind averages this out.
+    // Two processes of the same program differ by a few percent. Using several pairs of each kind averages this out.
     private const int PairsPerKind = 3;
 
-    // // The export code runs only a few times per second, so the runtime takes a long time to optimize it.
+    // The export code runs only a few times per second, so the runtime takes a long time to optimize it.
     private const int WarmUpTurns = 80;
 
-    // // About one minute, which is the export interval for metrics.
+    // About one minute, which is the export interval for metrics.
     private const int Turns = 240;
     private const int CallsPerTurn = 50;
     private const double MaxRatio = 1.03;
@@ -69,7 +69,7 @@ internal static class TelemetryScenario
         {
             for (var i = 0; i < 2 * PairsPerKind; i++)
             {
-                // // Alternate which kind starts first in each round.
+                // Alternate which kind starts first in each round.
                 var exports = (i + round) % 2 == 0;
                 pairs.Add(
                     await TelemetryPeerPair.StartAsync(

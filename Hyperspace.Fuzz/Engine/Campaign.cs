@@ -28,7 +28,7 @@ public sealed record CampaignStatus(long Executions, TimeSpan Elapsed, int Corpu
 /// </summary>
 public sealed class Campaign
 {
-    // // The smallest input for each edge is favored. As in AFL, most mutations start from a favored input.
+    // The smallest input for each edge is favored. As in AFL, most mutations start from a favored input.
     private const double FavouredShare = 0.8;
 
     private readonly FuzzTarget _target;
@@ -74,7 +74,7 @@ public sealed class Campaign
     /// <summary>Runs the campaign until a stop condition is reached.</summary>
     public void Run()
     {
-        // // Run the seeds once first. Static constructors run only once and would otherwise count as new coverage for the first input.
+        // Run the seeds once first. Static constructors run only once and would otherwise count as new coverage for the first input.
         var seeds = CorpusFolder.ForTarget(_target).Read().Concat(_target.Seeds()).Append([]).ToList();
         seeds.ForEach(s => Execution.Check(_target, s));
         seeds.ForEach(Execute);

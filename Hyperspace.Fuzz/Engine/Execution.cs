@@ -59,7 +59,7 @@ public static class Execution
         }
         catch (Exception e) when (e is not BrokenInvariantException && target.IsExpectedException(e))
         {
-            // // The protocol's own error is the expected result of invalid input.
+            // The protocol's own error is the expected result of invalid input.
         }
         catch (Exception e)
         {

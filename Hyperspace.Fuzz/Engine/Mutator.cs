@@ -96,7 +96,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
                 buffer.RemoveRange(at, random.Next(1, Math.Min(buffer.Count - at, 32) + 1));
                 break;
             case 6:
-                // // Repeat a chunk one or more times, to expose repetition that has no limit.
+                // Repeat a chunk one or more times, to expose repetition that has no limit.
                 var piece = buffer.GetRange(at, random.Next(1, Math.Min(buffer.Count - at, 64) + 1));
                 for (var times = 1 << random.Next(5); times > 0 && buffer.Count < maxLength; times--)
                 {
@@ -118,7 +118,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
                 buffer.InsertRange(at, other.AsSpan(start, random.Next(1, Math.Min(other.Length - start, 128) + 1)).ToArray());
                 break;
             case 11:
-                // // Write a length that matches the remaining bytes, or is slightly off.
+                // Write a length that matches the remaining bytes, or is slightly off.
                 Overwrite(buffer, at, EncodeVarint((ulong)Math.Max(0, buffer.Count - at + random.Next(-3, 3))));
                 break;
             default:
@@ -157,7 +157,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
         }
     }
 
-    // // This is a separate encoder, because the encoder under test must not generate its own test inputs.
+    // This is a separate encoder, because the encoder under test must not generate its own test inputs.
     private static byte[] EncodeVarint(ulong value)
     {
         var bytes = new List<byte>(10);

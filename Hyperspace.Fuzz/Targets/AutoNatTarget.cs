@@ -20,7 +20,7 @@ internal static class AutoNatTarget
         {
             IsExpectedException = e => e is AutoNatException,
 
-            // // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
+            // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
             AllocationPerByte = 4096,
             Dictionary =
             [

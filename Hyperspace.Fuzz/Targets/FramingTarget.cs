@@ -16,7 +16,7 @@ internal static class FramingTarget
         {
             IsExpectedException = e => e is MessageFramingException or EndOfStreamException or InvalidDataException,
 
-            // // One byte can be a complete empty message, which allocates a reader and its task.
+            // One byte can be a complete empty message, which allocates a reader and its task.
             AllocationPerByte = 512,
             Dictionary =
             [

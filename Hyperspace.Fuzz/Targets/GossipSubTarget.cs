@@ -19,10 +19,10 @@ internal static class GossipSubTarget
     public static FuzzTarget Create() =>
         new("gossipsub", Run, Seeds)
         {
-            // // The codec never throws. It returns null for unreadable input and marks inauthentic messages as invalid.
+            // The codec never throws. It returns null for unreadable input and marks inauthentic messages as invalid.
             IsExpectedException = _ => false,
 
-            // // Large enough to exceed the limit on items per RPC.
+            // Large enough to exceed the limit on items per RPC.
             MaxLength = 24 * 1024,
             AllocationPerByte = 256,
             Dictionary =
@@ -66,7 +66,7 @@ internal static class GossipSubTarget
             Check(message, topics);
         }
 
-        // // The control part must survive a serialization round trip.
+        // The control part must survive a serialization round trip.
         var roundTripped = new GossipRpc();
         foreach (var frame in GossipRpcCodec.EncodeControl(rpc, MaxFrame))
         {

@@ -21,7 +21,7 @@ internal static class IdentifyTarget
         {
             IsExpectedException = e => e is IdentifyException,
 
-            // // The message is decoded, encoded and decoded again.
+            // The message is decoded, encoded and decoded again.
             AllocationPerByte = 512,
             Dictionary =
             [

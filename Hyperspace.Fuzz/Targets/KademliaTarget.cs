@@ -31,10 +31,10 @@ internal static class KademliaTarget
     public static FuzzTarget Create() =>
         new("kademlia", Run, Seeds)
         {
-            // // Readers of the protocol treat a malformed message as the end of the stream, because it is an IOException.
+            // Readers of the protocol treat a malformed message as the end of the stream, because it is an IOException.
             IsExpectedException = e => e is InvalidProtocolBufferException or MessageFramingException or EndOfStreamException,
 
-            // // Each input allocates a server, and every two bytes of a reply's peer list can allocate an object.
+            // Each input allocates a server, and every two bytes of a reply's peer list can allocate an object.
             AllocationConstant = 512 * 1024,
             AllocationPerByte = 1024,
             Dictionary =

@@ -21,7 +21,7 @@ internal static class MulticastDnsTarget
         {
             IsExpectedException = e => e is DnsException,
 
-            // // A two-byte compression pointer can expand to a 255-byte name, so the decoded text can be larger than the message.
+            // A two-byte compression pointer can expand to a 255-byte name, so the decoded text can be larger than the message.
             MaxLength = 9100,
             AllocationPerByte = 2048,
             Dictionary =
@@ -64,7 +64,7 @@ internal static class MulticastDnsTarget
         _ = other.Receive(new MdnsResponder(Local, Service, "instance").CreateQuery(), Source);
         yield return other.CreateResponse(Addresses, DateTimeOffset.UnixEpoch)!;
 
-        // // The same response with compressed names.
+        // The same response with compressed names.
         yield return
         [
             0,

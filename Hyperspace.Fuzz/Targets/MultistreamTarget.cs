@@ -17,7 +17,7 @@ internal static class MultistreamTarget
         {
             IsExpectedException = e => e is MultistreamException,
 
-            // // A listener may receive 64 proposals of 3 bytes each and responds to each one. Two bytes of input can grow a token to 1 KiB.
+            // A listener may receive 64 proposals of 3 bytes each and responds to each one. Two bytes of input can grow a token to 1 KiB.
             MaxLength = 8192,
             AllocationPerByte = 1024,
             Dictionary =

@@ -20,7 +20,7 @@ internal static class NoiseFramesTarget
         {
             IsExpectedException = e => e is NoiseException,
 
-            // // Three bytes of input can produce a 64 KiB frame of zeros. The frame buffer is rented and grows to 256 KiB.
+            // Three bytes of input can produce a 64 KiB frame of zeros. The frame buffer is rented and grows to 256 KiB.
             AllocationConstant = 1 << 20,
             AllocationPerByte = 64 * 1024,
             MaxLength = 1024,

@@ -23,7 +23,7 @@ internal static class RelayTarget
         {
             IsExpectedException = e => e is RelayProtocolException or RelayRefusedException or FormatException,
 
-            // // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
+            // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
             AllocationPerByte = 4096,
             Dictionary =
             [

@@ -16,7 +16,7 @@ internal static class RpcTarget
     public static FuzzTarget Create() =>
         new("rpc", Run, Seeds)
         {
-            // // The caller treats a malformed response as a broken stream, because InvalidProtocolBufferException is an IOException.
+            // The caller treats a malformed response as a broken stream, because InvalidProtocolBufferException is an IOException.
             IsExpectedException = e => e is RpcException or InvalidProtocolBufferException,
             Dictionary =
             [

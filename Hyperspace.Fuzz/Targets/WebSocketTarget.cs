@@ -21,7 +21,7 @@ internal static class WebSocketTarget
         {
             IsExpectedException = e => e is IOException,
 
-            // // The HTTP head is read into a buffer of its maximum size, and the platform's WebSocket has its own buffer.
+            // The HTTP head is read into a buffer of its maximum size, and the platform's WebSocket has its own buffer.
             AllocationConstant = 256 * 1024,
             AllocationPerByte = 512,
             MaxLength = 9000,
@@ -93,7 +93,7 @@ internal static class WebSocketTarget
             var reading = stream.ReadAsync(buffer, default);
             if (!reading.IsCompleted)
             {
-                // // After a protocol violation, the platform's WebSocket sends a close frame and briefly waits for a reply, which never arrives here.
+                // After a protocol violation, the platform's WebSocket sends a close frame and briefly waits for a reply, which never arrives here.
                 return;
             }
 

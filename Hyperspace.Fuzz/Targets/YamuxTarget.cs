@@ -124,22 +124,22 @@ internal static class YamuxTarget
         session.Receive(header, now);
         if ((shape & 3) == 0 && (shape & 32) == 0)
         {
-            // // The session ignores the payload's content, so zeros are used.
+            // The session ignores the payload's content, so zeros are used.
             session.Receive(Zeros.AsSpan(0, (int)Math.Min(length, (uint)Zeros.Length)), now);
         }
     }
 
     private static IEnumerable<byte[]> Seeds() =>
         [
-            // // A remote stream with data and FIN, which is written to, read and closed.
+            // A remote stream with data and FIN, which is written to, read and closed.
             [0, 0, 1 | 24, 1, 2, 0, 0 | 8, 0, 2, 1, 0, 6, 0, 0, 100, 7, 0, 16, 0, 8, 0, 0, 1 | 24, 4, 2],
-            // // A local stream that is acknowledged, gets a window update, carries data and is reset.
+            // A local stream that is acknowledged, gets a window update, carries data and is reset.
             [0, 5, 0, 1 | 8, 2, 1, 0x10, 0, 6, 0, 0xff, 0xff, 0, 0, 0, 1, 9, 9, 0],
-            // // Pings in both directions, a tick and GoAway.
+            // Pings in both directions, a tick and GoAway.
             [1, 11, 0, 2, 2, 0, 0, 0, 2, 1, 0, 7, 12, 0x75, 0x30, 12, 0x75, 0x30, 0, 3, 0, 0, 0],
-            // // Raw bytes in chunks.
+            // Raw bytes in chunks.
             [1, 4, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 4, 5, 0, 0, 0, 0, 0, 4, 7, 0, 0, 1, 0, 0, 0, 3, 4, 3, 1, 2, 3],
-            // // Many remote streams.
+            // Many remote streams.
             [1, .. Enumerable.Range(0, 12).SelectMany(i => new byte[] { 0, 1 | 24, 1, (byte)((2 * i) + 1) })],
         ];
 

@@ -16,7 +16,7 @@ public class OnnxEmbedderTests
 {
     private static readonly string Provider = KeyPair.FromSeed([.. Enumerable.Repeat((byte)79, 32)]).PeerId.ToString();
 
-    // // The [PAD] row has large values, so including padding in the mean would fail the tests.
+    // The [PAD] row has large values, so including padding in the mean would fail the tests.
     private static readonly (string, float[])[] Table =
     [
         ("[PAD]", [1000, 1000]),

@@ -227,7 +227,7 @@ public class RedactionTests
     {
         var text = new StringBuilder().Insert(0, piece, (1 << 18) / piece.Length).ToString();
 
-        // // This normally takes a fraction of a second. A quadratic algorithm would need about 10^11 steps.
+        // This normally takes a fraction of a second. A quadratic algorithm would need about 10^11 steps.
         await Task.Run(() => Redaction.Apply(text)).WaitAsync(TimeSpan.FromMinutes(2));
     }
 

@@ -82,7 +82,7 @@ public class ChatReflectorTests
         await reflector.ReflectAsync(CreateFinishedRun(0.0), CancellationToken.None);
         Assert.Equal(2, stub.Requests.Count);
 
-        // // If a later round fails, the result of the earlier round is retained.
+        // If a later round fails, the result of the earlier round is retained.
         stub.Requests.Clear();
         stub.ResponseText = n => n == 0 ? Good : "I cannot answer that.";
         Assert.Equal(

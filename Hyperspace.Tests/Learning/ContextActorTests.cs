@@ -119,7 +119,7 @@ public class ContextActorTests
             shown[i] = (await Context(peer)).Exemplars.Any(run => run.TrajectoryId == newest);
         }
 
-        // // Every fourth context comes from the stable version, which excludes runs recorded after it.
+        // Every fourth context comes from the stable version, which excludes runs recorded after it.
         Assert.Equal([true, true, true, false], shown);
     }
 

@@ -137,7 +137,7 @@ public class ContextStateTests
                 state = Issue(state, $"ctx_{shown++}", Shown.Id);
             }
 
-            // // Only exemplars are counted, whether or not they closed a context. Several may be counted in one event.
+            // Only exemplars are counted, whether or not they closed a context. Several may be counted in one event.
             var run = Runs.Stored(1, random.Next(4) > 0 ? 1 : 0, "a");
             var before = state.Versions;
             if (random.Next(2) == 0 && state.CreateRunEndedEvent(run, CreateOrigin($"ctx_{shown - 1}")) is { } end)

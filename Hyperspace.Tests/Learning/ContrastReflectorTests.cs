@@ -26,7 +26,7 @@ public class ContrastReflectorTests
         Assert.Empty(advice.Harmful);
         Assert.Equal([bad], advice.Context);
 
-        // // The parameter explains the failure, so the failure does not count against the tool.
+        // The parameter explains the failure, so the failure does not count against the tool.
         var use = Assert.Single(bullets, bullet => bullet.Section == "tools");
         Assert.Equal("Use docs-search.", use.Text);
         Assert.Empty(use.Harmful);

@@ -185,7 +185,7 @@ internal sealed class LoopbackNetwork
 
         public Task DisconnectAsync(PeerId peer) => throw new NotSupportedException();
 
-        // // Peers on the loopback network do not need addresses.
+        // Peers on the loopback network do not need addresses.
         public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) { }
 
         public PeerRecord? Find(PeerId peer) => null;

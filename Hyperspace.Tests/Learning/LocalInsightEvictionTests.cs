@@ -41,7 +41,7 @@ public class LocalInsightEvictionTests
         state = Credit(state, "A first thought.", BulletEffect.Helpful);
         Assert.Equal(1UL, state.FindLocalRecord(IdOf("A first thought."))!.Count.Helpful);
 
-        // // Unconfirmed insights evict each other and leave proven advice in place.
+        // Unconfirmed insights evict each other and leave proven advice in place.
         state = Enumerable.Range(0, 20).Aggregate(state, (s, i) => Learn(s, $"Thought {i}.", null));
         Assert.NotNull(state.FindLocalRecord(IdOf("Thought 19.")));
         Assert.Equal(Limit - (Limit / 4), state.Records.Count(record => record.Evidence.Helpful == 2));

@@ -31,7 +31,7 @@ public class MemoryBudgetTests
             order.Remove(owner);
             order.Add(owner);
 
-            // // Reference model: evict the least recently used entries until the total fits, but always retain the last entry.
+            // Reference model: evict the least recently used entries until the total fits, but always retain the last entry.
             var expected = new List<int>();
             while (order.Count > 1 && order.Sum(other => held[other]) > Limit)
             {

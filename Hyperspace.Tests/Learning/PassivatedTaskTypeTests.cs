@@ -31,7 +31,7 @@ public class PassivatedTaskTypeTests
 
         for (var round = 0; round < 3; round++)
         {
-            // // Send the queries concurrently. A task type that is being passivated must first complete its in-flight queries.
+            // Send the queries concurrently. A task type that is being passivated must first complete its in-flight queries.
             foreach (var taskType in (string[])["a", "b", "c"])
             {
                 var questions = (

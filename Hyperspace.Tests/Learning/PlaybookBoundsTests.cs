@@ -78,7 +78,7 @@ public class PlaybookBoundsTests
         var (written, snapshots) = (0L, 0L);
         for (var i = 0; i < 10_000; i++)
         {
-            // // The state stays at the size of 100 events, because new events replace old content.
+            // The state stays at the size of 100 events, because new events replace old content.
             pace.RecordEvent(50);
             written += 50;
             if (pace.IsDue(5_000))

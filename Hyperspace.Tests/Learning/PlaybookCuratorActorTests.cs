@@ -33,7 +33,7 @@ public class PlaybookCuratorActorTests
         var bullets = (await curator.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType), EngineFixture.Timeout)).Bullets;
         Assert.Equal([("Ask twice.", 5UL), ("Wait for a while.", 2UL)], bullets.Select(bullet => (bullet.Text, bullet.Helpful)).Order());
 
-        // // Reporting the same run again publishes nothing.
+        // Reporting the same run again publishes nothing.
         curator.Tell(new PlaybookMessages.RunFinished(run, [IdOf("Ask twice.")]));
         curator.Tell(new PlaybookMessages.RunFinished(Runs.Stored(1, 0.0, "noise"), [IdOf("Ask twice.")]));
         var worse = Published(parent).Bullets[0];

@@ -59,7 +59,7 @@ public class PlaybookMergeTests
                 pruned.UnionWith(deltas[0].Tombstones.Select(t => t.BulletId));
             }
 
-            // // Deliver a few published deltas to a random peer, late and possibly duplicated. The two halves are partitioned until step 100.
+            // Deliver a few published deltas to a random peer, late and possibly duplicated. The two halves are partitioned until step 100.
             var to = random.Next(Peers);
             foreach (var received in published.OrderBy(_ => random.Next()).Take(random.Next(3)))
             {
@@ -77,10 +77,10 @@ public class PlaybookMergeTests
         var expected = Bytes(peers[0]);
         Assert.All(peers, peer => Assert.Equal(expected, Bytes(peer)));
 
-        // // Replaying every delta, as a stale peer would, changes nothing.
+        // Replaying every delta, as a stale peer would, changes nothing.
         Assert.All(peers, peer => Assert.Same(peer, published.Aggregate(peer, Merge)));
 
-        // // For a given reader, a pruned bullet stays hidden unless it has enough new helpful evidence from more than one author.
+        // For a given reader, a pruned bullet stays hidden unless it has enough new helpful evidence from more than one author.
         var reader = Read(peers[0], AuthorWeights.Uniform("a reader"));
         Assert.All(peers, peer => Assert.Equal(Serialize(reader), Serialize(Read(peer, AuthorWeights.Uniform("a reader")))));
         Assert.All(reader.All.Where(bullet => !bullet.IsHidden && bullet.Members.Any(pruned.Contains)), bullet =>
@@ -105,7 +105,7 @@ public class PlaybookMergeTests
         var pruner = history.Aggregate(PlaybookState.Empty(Self(7), PlaybookLimits.Default), Merge);
         var tombstone = Runs.Seal(7, EnvelopeTypes.PlaybookDelta, pruner.Prune(Runs.TaskType, Read(pruner))!, 50);
 
-        // // A new peer receives the tombstone and a random subset of the earlier deltas, in any order.
+        // A new peer receives the tombstone and a random subset of the earlier deltas, in any order.
         var stale = history
             .Where(_ => random.Next(2) == 0)
             .Append(tombstone)
@@ -127,7 +127,7 @@ public class PlaybookMergeTests
         var bullet = Assert.Single(Read(revived).Visible);
         Assert.Equal((5UL, 5UL, 0.8), (bullet.Helpful, bullet.Harmful, bullet.Score));
 
-        // // A revived bullet can be pruned again, and then requires new evidence again.
+        // A revived bullet can be pruned again, and then requires new evidence again.
         var worse = Of(revived, Runs.Delta(3, "Guess.", 0, 3, 2));
         var again = worse.Prune(Runs.TaskType, Read(worse))!;
         worse = Merge(worse, Runs.Seal(5, EnvelopeTypes.PlaybookDelta, again, 10));

@@ -83,7 +83,7 @@ public class PlaybookStateTests
         var pruned = Of([Runs.Delta(1, "Guess.", 0, 2), Runs.Delta(2, "Guess.", 1, 0)]);
         Assert.Empty(pruned.Bullets);
 
-        // // A late copy of an earlier delta does not revive the bullet.
+        // A late copy of an earlier delta does not revive the bullet.
         Assert.Empty(Add(pruned, Runs.Delta(1, "Guess.", 0, 1)).Bullets);
     }
 

@@ -110,7 +110,7 @@ public class PlaybookTrustTests
         Assert.Empty(Read(state, provisional).Visible);
         Assert.Null(state.Prune(Runs.TaskType, Read(state, provisional)));
 
-        // // Their tombstones do not cause pruning either, although they cover another author's helpful evidence.
+        // Their tombstones do not cause pruning either, although they cover another author's helpful evidence.
         state = Of(
             Runs.Delta(Friend, "Ask for one page.", 5, 3),
             Runs.Tombstone(2, "Ask for one page.", Friend, 1_000_000, 0),
@@ -118,7 +118,7 @@ public class PlaybookTrustTests
         );
         Assert.Null(state.Prune(Runs.TaskType, Read(state, provisional)));
 
-        // // Local evidence does cause pruning.
+        // Local evidence does cause pruning.
         state = Merge(state, Runs.Delta(Self, "Ask for one page.", 0, 9));
         Assert.NotNull(state.Prune(Runs.TaskType, Read(state, provisional)));
     }
@@ -160,7 +160,7 @@ public class PlaybookTrustTests
         Assert.Equal(new[] { PeerId(Self), PeerId(Friend) }.Order(StringComparer.Ordinal), tombstone.Seen.Select(seen => seen.Author));
         Assert.Null(tombstone.Others);
 
-        // // Evidence from an honest peer unknown to the tombstone counts in full. For a known peer, only the increase counts.
+        // Evidence from an honest peer unknown to the tombstone counts in full. For a known peer, only the increase counts.
         state = Merge(state, Runs.Seal(Self, EnvelopeTypes.PlaybookDelta, delta, 1));
         Assert.Empty(Read(state).Visible);
         state = Merge(Merge(state, Runs.Delta(Friend, "Guess.", 3, 3, 2)), Runs.Delta(3, "Guess.", 2, 0));
@@ -178,7 +178,7 @@ public class PlaybookTrustTests
         records.Add(new InsightRecord("id", "self", new BulletCount { Harmful = 1 }, Runs.Delta(1, "x", 1, 0)));
         var covering = TombstoneRecord.CreateCovering("id", records, "self", first);
 
-        // // The first tombstone has an upper bound for unlisted authors. No new tombstone is needed until this peer's count exceeds that bound.
+        // The first tombstone has an upper bound for unlisted authors. No new tombstone is needed until this peer's count exceeds that bound.
         Assert.Null(covering);
         records[^1] = records[^1] with { Count = new BulletCount { Harmful = 101 } };
         var second = new TombstoneRecord(TombstoneRecord.CreateCovering("id", records, "self", first)!, Runs.Delta(1, "x", 1, 0, 2));
@@ -221,7 +221,7 @@ public class PlaybookTrustTests
         string[] expected = ["""Call docs-search with mode="any"; mode="all" failed.""", "Use docs-search.", "Avoid docs-grep; runs that used it failed."];
         Assert.Equal(expected.Order(), Published(Weights).Order());
 
-        // // Advice is derived again when weights change. Strangers' runs are used only if there are no trusted runs.
+        // Advice is derived again when weights change. Strangers' runs are used only if there are no trusted runs.
         Assert.Contains("Use docs-grep.", Published(new AuthorWeights(PeerId(Self), author => author == PeerId(Stranger) ? 1 : 0)));
         Assert.Contains("Use docs-grep.", Published(new AuthorWeights(PeerId(Self), _ => 0)));
         Assert.Equal(expected.Order(), Published(Weights).Order());
@@ -230,7 +230,7 @@ public class PlaybookTrustTests
     [Fact]
     public void Bullets_from_strangers_rank_last_without_counts_and_are_issued_only_as_a_fallback()
     {
-        // // An attacker can brute-force a text whose id sorts first.
+        // An attacker can brute-force a text whose id sorts first.
         var spam = Enumerable
             .Range(0, 1_000)
             .Select(i => $"Buy {i}.")

@@ -58,14 +58,14 @@ public class ReflectorActorTests : LongTimeoutTestKit
             .ToList();
         runs.ForEach(run => reflector.Tell(run, TestActor));
 
-        // // The first run is in flight at the model. Only the newest of the remaining runs stay queued.
+        // The first run is in flight at the model. Only the newest of the remaining runs stay queued.
         var dropped = ReceiveN(3).Cast<PlaybookMessages.ReflectionCompleted>().Select(reflected => reflected.TrajectoryId);
         Assert.Equal(runs.Skip(1).Take(3).Select(run => run.Run.Id), dropped);
         answers.Add(Reflection.Empty);
         var first = ExpectMsg<PlaybookMessages.ReflectionCompleted>();
         Assert.Equal((runs[0].Run.Id, 0), (first.TrajectoryId, first.Reflection.Tags.Count));
 
-        // // Stopping the actor flushes the credits of the queued runs.
+        // Stopping the actor flushes the credits of the queued runs.
         Watch(reflector);
         reflector.Tell(StopEntity.Instance);
         var rest = ReceiveN(ReflectorActor.MaxQueueLength).Cast<PlaybookMessages.ReflectionCompleted>().ToList();

@@ -37,7 +37,7 @@ public class RunBodyTests
         Assert.Equal((Long, Long, compact.Run.BodyBytes, 1), (whole.Run.Output, whole.Run.Steps[0].Output, whole.Run.BodyBytes, whole.Run.Tries));
         Assert.Equal(Long, (await Get(author, id, full: true)).Run.Output);
 
-        // // The body is now read from disk, even if the author is unavailable.
+        // The body is now read from disk, even if the author is unavailable.
         author.Network.Handle(RpcMethods.TrajectoriesBody, (_, _) => throw new RpcException(RpcStatus.Unavailable, "gone"));
         await peer.Engine.RestartAsync();
         Assert.Equal(Long, (await Get(peer, id, full: true)).Run.Output);

@@ -51,7 +51,7 @@ public class RunClaimsTests
         var liar = await GetReputationAsync(peer, Liar);
         Assert.Contains(liar.Reasons, reason => reason.Kind == "caught");
 
-        // // A claim that arrives after this peer's own run does not count as a prediction.
+        // A claim that arrives after this peer's own run does not count as a prediction.
         const int Copycat = 4;
         for (var i = 0; i < Goals; i++)
         {
@@ -65,7 +65,7 @@ public class RunClaimsTests
         await Eventually.PollAsync(() => GetReputationAsync(peer, Copycat), view => view.Weight == 0.5);
         Assert.Equal((0, 0), GetReplayTally(await GetReputationAsync(peer, Copycat)));
 
-        // // A restart replays all runs, but only the claim for a goal that this peer had not attempted before adds to the tally.
+        // A restart replays all runs, but only the claim for a goal that this peer had not attempted before adds to the tally.
         Claim(peer, Goals, Honest);
         await Eventually.TrueAsync(async () =>
             (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, Goal(Goals), 1))).Trajectories[0].Input == Goal(Goals)

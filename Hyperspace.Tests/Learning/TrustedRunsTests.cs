@@ -28,7 +28,7 @@ public class TrustedRunsTests
             )
         )
         {
-            // // Use large runs, because their pool is the smallest.
+            // Use large runs, because their pool is the smallest.
             var text = new string('x', TrajectoryRules.MaxSharedEnvelopeBytes);
             var proven = Runs.SealedBy(Runs.Author(2), 0.8, "proven", text);
             await store.KeepAsync(proven);

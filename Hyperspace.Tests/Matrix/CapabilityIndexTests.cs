@@ -28,7 +28,7 @@ public sealed class CapabilityIndexTests : IDisposable
         var index = new CapabilityIndex(store);
         for (var i = 0; i < 6600; i++)
         {
-            // // 3 descriptions contain "kindly", about 300 "quick" and 1,650 "translate". Only one has both "quick" and "translate", and none has both
+            // 3 descriptions contain "kindly", about 300 "quick" and 1,650 "translate". Only one has both "quick" and "translate", and none has both
             // "kindly" and "translate".
             index.Put(
                 CreateCapability(
@@ -49,7 +49,7 @@ public sealed class CapabilityIndexTests : IDisposable
         Assert.Equal("p/4", quick[0].Capability);
         Assert.All(quick, hit => Assert.Contains("quick", index.Find(hit.Capability)!.Description, StringComparison.Ordinal));
 
-        // // A word that most descriptions contain adds hits only if no other word matches.
+        // A word that most descriptions contain adds hits only if no other word matches.
         Assert.DoesNotContain(index.SearchLexical("kindly cook translate").Skip(3), hit => index.Find(hit.Capability)!.Description == "cook");
         Assert.Equal(CapabilityIndex.MaxHits, index.SearchLexical("cook").Count);
     }
@@ -138,7 +138,7 @@ public sealed class CapabilityIndexTests : IDisposable
         Assert.Equal(8, index.Count);
         Assert.Equal((3, 3, 2), (index.GetIdsByPeer("mallory").Count, index.GetIdsByPeer("trudy").Count, index.GetIdsByPeer("bob").Count));
 
-        // // Evicted capabilities are offered again with each record, but are not readmitted.
+        // Evicted capabilities are offered again with each record, but are not readmitted.
         Assert.Equal([true, true, true, false], Ids("mallory", 4).Select(Put));
         Assert.All(Ids("me", 6), id => Assert.True(Put(id)));
         Assert.Equal(Ids("me", 6), index.GetIdsByPeer("me"));
@@ -146,7 +146,7 @@ public sealed class CapabilityIndexTests : IDisposable
         index.Remove("me/0");
         Assert.True(Put("bob/9"));
 
-        // // After a restart, each provider has the same entries.
+        // After a restart, each provider has the same entries.
         var loaded = new CapabilityIndex(store, "me", capacity: 8);
         Assert.Equal(index.Ids.Order(StringComparer.Ordinal), loaded.Ids.Order(StringComparer.Ordinal));
         Assert.True(loaded.Put(CreateCapability("me/0", "0", "Cooks.") with { PeerId = "me" }, 100));

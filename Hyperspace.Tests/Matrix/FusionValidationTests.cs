@@ -23,7 +23,7 @@ public sealed class FusionValidationTests
         Assert.Equal(1, once.Fusion.Trials);
         Assert.Equal(1, often.Fusion.Trials);
 
-        // // Mixtures that use learned outcomes earn no more credit than the keyword-only mixture.
+        // Mixtures that use learned outcomes earn no more credit than the keyword-only mixture.
         Assert.Equal(once.Fusion.Credits.AsEnumerable(), often.Fusion.Credits);
         Assert.Equal(6UL, often.Model.Find(Self, "p/sky").Outcomes);
     }

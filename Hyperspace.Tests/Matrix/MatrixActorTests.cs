@@ -66,7 +66,7 @@ public class MatrixActorTests
 
         await EventuallyFirst(bob, Query, Sky.Id);
 
-        // // Carol receives no gossip and can only sync the envelopes that Alice signed.
+        // Carol receives no gossip and can only sync the envelopes that Alice signed.
         await using var carol = await mesh.JoinAsync(3, receivesGossip: false, isConnected: true);
         Offer(carol);
         await EventuallyFirst(carol, Query, Sky.Id);
@@ -89,7 +89,7 @@ public class MatrixActorTests
         var vote = MatrixGossip.ReadVotes(SignedEnvelope.Open(published.Single().Data, DateTimeOffset.UtcNow, out _)!)!.Votes.Single();
         Assert.Equal("send the weather to [redacted:email]", vote.Query);
 
-        // // A query that exceeds the limit after redaction is rejected instead of truncated.
+        // A query that exceeds the limit after redaction is rejected instead of truncated.
         var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixGossip.MaxQueryLength / 7));
         Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Feedback(Sky.Id, many, 1))).Code);
     }
@@ -125,7 +125,7 @@ public class MatrixActorTests
             Assert.Equal(favourite, (await alice.SearchAsync(Query))[0].Capability.Id);
         }
 
-        // // Votes are published in order. If this vote is the first to be published, none of the votes on local capabilities was.
+        // Votes are published in order. If this vote is the first to be published, none of the votes on local capabilities was.
         await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
         var published = await Eventually.PollAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),

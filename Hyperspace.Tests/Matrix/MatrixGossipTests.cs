@@ -212,7 +212,7 @@ public sealed class MatrixGossipTests
         return vote;
     }
 
-    // // Creates sums for five outcomes, three of them successful.
+    // Creates sums for five outcomes, three of them successful.
     private static MatrixSums Sums(Action<MatrixSums>? change = null)
     {
         var sums = new MatrixSums
@@ -251,7 +251,7 @@ public sealed class MatrixGossipTests
         return bytes;
     }
 
-    // // Pads the payload with an unknown field, so that only the size limit is violated.
+    // Pads the payload with an unknown field, so that only the size limit is violated.
     private static byte[] Padded(SignedEnvelope small)
     {
         var padding = new MatrixVotes { Votes = { new MatrixVote { Query = new string('q', MatrixGossip.MaxBytes) } } }.ToByteArray();

@@ -29,7 +29,7 @@ public sealed class MatrixStateTests
     [ThoroughProperty(100)]
     public Property Same_deltas_in_any_order_produce_the_same_sums_and_envelopes_regardless_of_votes()
     {
-        // // Use few outcomes and terms, so that many sums have the same outcome count and many are identical.
+        // Use few outcomes and terms, so that many sums have the same outcome count and many are identical.
         var sums = from capability in Gen.Choose(0, 2) from outcomes in Gen.Choose(1, 3) from good in Gen.Choose(0, 1) select (capability, outcomes, good);
         var said =
             from author in Gen.Choose(0, 1)
@@ -47,7 +47,7 @@ public sealed class MatrixStateTests
                 s.isVote ? Vote(s.author, s.Item3[0].capability, (ulong)s.Item3[0].outcomes, s.Item3[0].good > 0) : Delta(s.author, s.Item3)
             );
 
-            // // Finally, each author publishes a delta that covers all its votes. Until then, only some peers may have received the votes.
+            // Finally, each author publishes a delta that covers all its votes. Until then, only some peers may have received the votes.
             var last = Enumerable.Range(0, 2).Select(a => Delta(a, [.. Enumerable.Range(0, 3).Select(c => (c, 4, 1))])).ToList();
             using var one = Replay(all, last, history.first);
             using var other = Replay(all.Where(s => s.Delta is not null).ToList(), last, history.second);
@@ -129,7 +129,7 @@ public sealed class MatrixStateTests
             Assert.True(ascending.Rejected.Contains(MatrixProofs.GetKey(d.Delta!)) && descending.Rejected.Contains(MatrixProofs.GetKey(d.Delta!)))
         );
 
-        // // A vote cannot evict sums that are backed by a signed envelope.
+        // A vote cannot evict sums that are backed by a signed envelope.
         Assert.Equal(
             VoteResult.Refused,
             descending.ApplyVote(
@@ -256,7 +256,7 @@ public sealed class MatrixStateTests
         return state;
     }
 
-    // // Creates the state of a new peer that has synced all envelopes.
+    // Creates the state of a new peer that has synced all envelopes.
     private static MatrixState Synced(MatrixState from)
     {
         var state = New();

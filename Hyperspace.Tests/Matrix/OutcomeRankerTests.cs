@@ -146,7 +146,7 @@ public class OutcomeRankerTests
             }
         }
 
-        // // 32 successful local outcomes, plus the other authors' outcomes capped at 64, half of them successful.
+        // 32 successful local outcomes, plus the other authors' outcomes capped at 64, half of them successful.
         var (score, length) = (new OutcomeRanker(model, "me", _ => 1).Rank(Rain)[0].Score, Math.Sqrt(64));
         var words = Math.Sqrt(Rain.Length);
         var expected = (Math.Sqrt(64) / ((words * length) + 24)) - (0.25 * Math.Sqrt(32) / ((words * Math.Sqrt(32)) + 24));
@@ -171,7 +171,7 @@ public class OutcomeRankerTests
 
         Assert.InRange(ranker.Rarity(5), before / 6, before);
 
-        // // Rarity depends neither on the order of records nor on forgotten authors.
+        // Rarity depends neither on the order of records nor on forgotten authors.
         Assert.Equal(new OutcomeRanker(model, "me", _ => 1).Rarity(5), ranker.Rarity(5));
         model.RemoveAuthor("mallory");
         Assert.Equal(before, ranker.Rarity(5));

@@ -20,7 +20,7 @@ public class LocalNotesTests
         Assert.Null(other.Decrypt(record.Scope, record.Item.Sealed.Span));
         Assert.Null(own.Decrypt(record.Scope with { Key = new string('0', 32) }, record.Item.Sealed.Span));
 
-        // // Short notes are padded to the same size.
+        // Short notes are padded to the same size.
         var shorter = (ItemRecord)MemoryPeer.Notes().Decide(new MemoryCommands.Store("ses", "No."), MemoryPeer.Now).Records[0];
         Assert.Equal(record.Item.Sealed.Length, shorter.Item.Sealed.Length);
     }
@@ -84,7 +84,7 @@ public class LocalNotesTests
         Do(notes, notes.Decide(new MemoryCommands.Store("s", "The first.", Shared: true), MemoryPeer.Now));
         Do(notes, notes.Decide(new MemoryCommands.Forget(All: true)));
 
-        // // This must hold even if the clock moved backward in the meantime.
+        // This must hold even if the clock moved backward in the meantime.
         var again = MemoryPeer.Notes([.. disk.Values]);
         Do(again, again.Decide(new MemoryCommands.Store("s", "The second.", Shared: true), MemoryPeer.Now.AddDays(-1)));
         Assert.Single(others.Notes);

@@ -74,7 +74,7 @@ public class MaliciousReplicaTests
         Assert.Equal(isNote, MemoryRecord.Open(envelope.Bytes, out _) is not null);
     }
 
-    // // Fills the response with the maximum number of perfectly matching candidates, none of which exists.
+    // Fills the response with the maximum number of perfectly matching candidates, none of which exists.
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> RespondWithFakeCandidates(
         RpcCall call,
         [EnumeratorCancellation] CancellationToken cancellationToken

@@ -16,13 +16,13 @@ public class MemoryRestoreTests
 
         await network.LoseMemoryAsync(author);
 
-        // // The uptime of other peers is tracked only after they have had time to announce themselves.
+        // The uptime of other peers is tracked only after they have had time to announce themselves.
         Assert.Single(network.LoadUptimes(author).Peers);
         var again = await network.JoinAsync(author.Name);
         await network.WaitForConvergenceAsync();
         Assert.Empty(await again.RecallAsync("cellar key"));
 
-        // // Without the key, only the shared note can be restored.
+        // Without the key, only the shared note can be restored.
         Assert.Equal(1, (await again.CallAsync("memory.restore"))!["restored"]!.GetValue<int>());
         Assert.Equal(["The market is on Fridays."], await again.RecallAsync("market"));
         Assert.Equal(1, (await again.CallAsync("memory.restore", new { key }))!["restored"]!.GetValue<int>());

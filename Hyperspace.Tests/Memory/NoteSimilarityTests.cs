@@ -79,7 +79,7 @@ public class NoteSimilarityTests
         time.Advance(NoteReranker.RerankTimeout);
         Assert.Equal(["a", "b"], (await slow).Select(note => note.Id));
 
-        // // Embeddings that complete after the timeout are used for the next query.
+        // Embeddings that complete after the timeout are used for the next query.
         answer.SetResult();
         await Eventually.TrueAsync(async () => (await reader.RerankAsync("when can I write", Notes))[0].Id == "b", what: "the notes have been embedded");
         stub.Fails = true;

@@ -35,7 +35,7 @@ public class PartitionTests
             await mesh.Members[i].StoreAsync($"Lighthouse {i} of the partition.");
         }
 
-        // // On each side, one peer forgets a note that also has replicas on the other side.
+        // On each side, one peer forgets a note that also has replicas on the other side.
         await mesh.Members[0].AskAsync<MemoriesForgotten>(new MemoryCommands.Forget(before[0]));
         await mesh.Members[4].AskAsync<MemoriesForgotten>(new MemoryCommands.Forget(before[4]));
         string[] expected =

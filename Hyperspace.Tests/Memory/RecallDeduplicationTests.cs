@@ -20,7 +20,7 @@ public class RecallDeduplicationTests
         Assert.Equal(0, await FoundAsync(fingerprint));
         Assert.Equal(1, await FoundAsync(fingerprint + 1));
 
-        // // A peer on an older version sends no fingerprints.
+        // A peer on an older version sends no fingerprints.
         Assert.Equal(1, await FoundAsync());
 
         async Task<ulong> FingerprintAsync()

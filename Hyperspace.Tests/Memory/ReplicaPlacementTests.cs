@@ -22,7 +22,7 @@ public class ReplicaPlacementTests
             Assert.Subset(old.Append(members[10].Peer).ToHashSet(), now);
         }
 
-        // // The new peer gets one eleventh of all replicas: 3 x 750 / 11 = 205.
+        // The new peer gets one eleventh of all replicas: 3 x 750 / 11 = 205.
         Assert.InRange(moved, 170, 240);
     }
 
@@ -47,7 +47,7 @@ public class ReplicaPlacementTests
         var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
         var preferenceList = ring.PreferenceList(17);
 
-        // // The first replica peer has just joined and has no data yet.
+        // The first replica peer has just joined and has no data yet.
         var table = new ReplicaTable(preferenceList.Skip(1).ToImmutableDictionary(peer => peer, peer => CreateReplicaPeer(peer, (17, 5))));
         var plan = new RecallPlan(new ReplicaPlacement(Peer(99), ring, table));
         var asked = plan.Next();
@@ -73,7 +73,7 @@ public class ReplicaPlacementTests
         var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
         var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
 
-        // // All peers announced the same content, but newer notes exist only on the first three.
+        // All peers announced the same content, but newer notes exist only on the first three.
         var table = new ReplicaTable(peers.ToImmutableDictionary(peer => peer, peer => CreateReplicaPeer(peer, (17, 5))));
         foreach (var self in peers)
         {
@@ -81,7 +81,7 @@ public class ReplicaPlacementTests
             var asked = plan.Where(a => a.Vnodes.Concat(a.Uncounted).Contains(17)).Select(a => a.Peer);
             Assert.Subset(ring.PreferenceList(17).Take(3).ToHashSet(), asked.ToHashSet());
 
-            // // Five of the six peers are enough to cover two of the three replicas of every vnode.
+            // Five of the six peers are enough to cover two of the three replicas of every vnode.
             Assert.Equal(5, plan.Count);
         }
     }
@@ -144,7 +144,7 @@ public class ReplicaPlacementTests
         Assert.Equal(real, Seen(table, "8.8.8.8"));
         Assert.Null(Seen(ReplicaTable.Empty.With(announced with { Range = null }), "8.8.8.8"));
 
-        // // The observed range is retained when the peer goes offline or sends a new announcement.
+        // The observed range is retained when the peer goes offline or sends a new announcement.
         table = table.Refresh([Peer(1)], MemoryPeer.Now, TimeSpan.FromMinutes(15), _ => [IPAddress.Parse("8.8.8.8")]);
         table = table.With(announced with { Announced = new Actors.Identity.HybridTime(7, 0) });
         Assert.Equal(real, table.Replicas[Peer(1)].VerifiedRange);

@@ -22,7 +22,7 @@ public sealed class RingMembershipTests : IDisposable
         uptime = uptime.Advance(TimeSpan.FromHours(1), isPresent: true);
         Assert.True(uptime.IsProven(wasProven: false));
 
-        // // The peer is offline for one night in a week.
+        // The peer is offline for one night in a week.
         uptime = uptime.Advance(TimeSpan.FromDays(6), isPresent: true).Advance(TimeSpan.FromHours(12), isPresent: false);
         Assert.True(uptime.IsProven(wasProven: false));
         uptime = uptime.Advance(TimeSpan.FromHours(30), isPresent: false);
@@ -44,7 +44,7 @@ public sealed class RingMembershipTests : IDisposable
             Assert.InRange(whole.Online, TimeSpan.Zero, whole.Observed);
         }
 
-        // // Decay within a step of up to four hours changes the share by at most 0.01.
+        // Decay within a step of up to four hours changes the share by at most 0.01.
         Assert.Equal(whole.Availability, halves.Availability, 0.01);
     }
 
@@ -88,7 +88,7 @@ public sealed class RingMembershipTests : IDisposable
         var now = MemoryPeer.Now;
         var uptimes = Uptimes.Empty.Resume(self, now, MaxAbsence);
 
-        // // All online peers have announced themselves after 15 minutes.
+        // All online peers have announced themselves after 15 minutes.
         now += MaxAbsence;
         uptimes = Watch(uptimes, TimeSpan.FromDays(2), self, [other, gone], ref now);
         uptimes = Watch(uptimes, TimeSpan.FromHours(12), self, [other], ref now);
@@ -148,12 +148,12 @@ public sealed class RingMembershipTests : IDisposable
             return holders;
         }
 
-        // // Without the rules, chosen keys get all replicas of the vnode: each key has its own address range, and no uptime is required.
+        // Without the rules, chosen keys get all replicas of the vnode: each key has its own address range, and no uptime is required.
         var spread = keys.Select((key, i) => new RingMember(key, $"range {i}")).ToList();
         var chosen = Enumerable.Range(0, 20).First(vnode => GetReplicas(vnode, spread, Uptimes.Empty).TrueForAll(keys.Contains));
         int Captured(IEnumerable<RingMember> crowd, Uptimes seen) => GetReplicas(chosen, crowd, seen).Count(keys.Contains);
 
-        // // Keys without uptime get no replica. With uptime, one address range gets one replica, and all peers without a public address count as one range.
+        // Keys without uptime get no replica. With uptime, one address range gets one replica, and all peers without a public address count as one range.
         Assert.Equal(0, Captured(spread, uptimes));
         var patient = CreateSteadyUptimes([.. honest.Select(member => member.Peer), .. keys]);
         Assert.Equal(1, Captured(keys.Select(key => new RingMember(key, "one range")), patient));

@@ -11,7 +11,7 @@ public class SessionOnOneVnodeTests
         string[] notes = [.. Enumerable.Range(0, 10).Select(i => $"The ferry number {i} leaves at noon.")];
         await Task.WhenAll(notes.Select(mesh.Members[0].StoreAsync));
 
-        // // The author and three replica peers have the notes locally. The other two peers must fetch all of them.
+        // The author and three replica peers have the notes locally. The other two peers must fetch all of them.
         foreach (var member in mesh.Members)
         {
             var found = await member.AskAsync<MemoriesFound>(new MemoryCommands.Recall("ferry", MemoryScopes.Network, Limit: notes.Length));

@@ -34,7 +34,7 @@ public class StorageQuotaTests
         Assert.True(bought.Ok, bought.Error);
         Assert.Equal(2, (await StoreAsync(author, "third " + text)).ReplicaCount);
 
-        // // The rejected note is replicated again.
+        // The rejected note is replicated again.
         await Eventually.TrueAsync(async () => await HeldAsync(replica) == 3, what: "the replica has the note that it previously rejected");
         Assert.False((await tool.RunAsync(default, JsonSerializer.SerializeToElement(new { peerId = "nobody" }), CancellationToken.None)).Ok);
     }

@@ -63,7 +63,7 @@ public class VnodeMaintenanceTests
         Assert.Empty(Maintenance(preferenceList[0], content).GetVnodesToFetch(CreateReplicaPeer(preferenceList[1], content), ring, MemoryPeer.Now));
         Assert.Empty(Maintenance(preferenceList[5], default).GetVnodesToFetch(CreateReplicaPeer(preferenceList[1], content), ring, MemoryPeer.Now));
 
-        // // A peer with a leftover copy still fetches changes, so that it applies deletions even though it is not a current replica.
+        // A peer with a leftover copy still fetches changes, so that it applies deletions even though it is not a current replica.
         Assert.Equal([17], Maintenance(preferenceList[5], content).GetVnodesToFetch(CreateReplicaPeer(preferenceList[1], more), ring, MemoryPeer.Now));
 
         Assert.Equal([(17, content)], Maintenance(outside, content).GetVnodesToDrop(ring, table));

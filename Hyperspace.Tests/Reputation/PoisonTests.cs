@@ -12,7 +12,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
     [MemberData(nameof(Seeds))]
     public void Quarter_of_peers_lying_at_ten_times_the_volume_costs_at_most_10_percent_accuracy(int seed)
     {
-        // // The baseline has only the honest peers. The gain from four more honest peers must not be counted as damage from the attack.
+        // The baseline has only the honest peers. The gain from four more honest peers must not be counted as damage from the attack.
         var clean = new Bandit(seed, Peers - 4);
         clean.Run(120, _ => 0);
         var naive = new Bandit(seed, Peers, trusting: false);

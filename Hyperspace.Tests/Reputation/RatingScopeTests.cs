@@ -13,7 +13,7 @@ public sealed class RatingScopeTests
     private static readonly PeerIdentity Payer = RatingsTests.CreateIdentity(1);
     private static readonly PeerIdentity Payee = RatingsTests.CreateIdentity(2);
 
-    // // A call in a session, or an explicit rating of the session, of one of its calls, or of the peer.
+    // A call in a session, or an explicit rating of the session, of one of its calls, or of the peer.
     private readonly record struct Statement(RatingScope Scope, string Session, string Request, double Value);
 
     [Property(MaxTest = 60)]

@@ -101,7 +101,7 @@ public sealed class RatingsTests
         Assert.Equal((true, true, 2 + RatingBook.MaxUntrustedRaters), (raters.ContainsKey("me"), raters.ContainsKey("friend"), raters.Count));
         Assert.InRange(TrustTable.From(state, Now).GetReputation("shop"), before, before + 0.1);
 
-        // // A rating with the lowest payment is not accepted and therefore not persisted.
+        // A rating with the lowest payment is not accepted and therefore not persisted.
         Assert.Null(state.Decide(new VerifiedRating("shop", "a", new RatingEntry("r", 1, 1, Now, 1), null!), Now));
     }
 
@@ -119,7 +119,7 @@ public sealed class RatingsTests
     public void Trusted_rater_counts_once_scaled_by_its_weight_and_payment()
     {
         RatingEntry Rated(string id, ulong micros) => new(id, -1, micros, Now.AddDays(-89), Stamp);
-        // // The payee sets the receipt's date, so that date must not affect the weight of a rating.
+        // The payee sets the receipt's date, so that date must not affect the weight of a rating.
         Assert.Equal(0.5, Book([("p", Rated("a", 2_000_000)), ("p", Rated("b", 2_000_000))]).GetWeightedTally(_ => 0.5, Now).Against);
         Assert.Equal(0.25, Book([("p", Rated("a", 500_000))]).GetWeightedTally(_ => 0.5, Now).Against);
         Assert.Equal(0.25, Book([("p", Rated("a", 2_000_000))]).GetWeightedTally(_ => 0.5, Now + TrustRules.HalfLife).Against, 9);
@@ -226,7 +226,7 @@ public sealed class RatingsTests
         Assert.Equal(expected, Ratings.Topic.CreateValidator(time)(message));
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
-        // // A forged rating is rejected regardless of its timestamp.
+        // A forged rating is rejected regardless of its timestamp.
         var forged = Ratings.Seal(CreateIdentity(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
         Assert.Equal(Validation.Reject, Ratings.Topic.CreateValidator(time)(Message(Topics.Reputation, forged)));
     }

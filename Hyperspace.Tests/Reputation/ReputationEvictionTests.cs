@@ -12,7 +12,7 @@ public sealed class ReputationEvictionTests
     private static readonly string Predictions = ReplaySources.Predictions(ReplaySources.Matrix);
     private static readonly PaidCall Paid = new(Amount.MicroUsdc(1), Now);
 
-    // // A state at the peer limit in which every entry was fabricated by a stranger.
+    // A state at the peer limit in which every entry was fabricated by a stranger.
     private static readonly ReputationState Full = Enumerable
         .Range(0, ReputationLimits.MaxPeers)
         .Aggregate(ReputationState.Empty("me", 2), (state, i) => Rated(state, $"junk{i}", $"rater{i}", "r"));
@@ -94,7 +94,7 @@ public sealed class ReputationEvictionTests
         Assert.InRange(maxRatings, ReputationLimits.MaxRatings - 100, ReputationLimits.MaxRatings);
         Assert.Equal(["friend", "me"], state.GetEvidence("shop").Ratings.Raters.Keys);
 
-        // // A trusted rater with many ratings first evicts the ratings of strangers, then its own.
+        // A trusted rater with many ratings first evicts the ratings of strangers, then its own.
         for (var i = 0; i < ReputationLimits.MaxRatings; i++)
         {
             state = Rated(state, $"shop{i % 2500}", "chatter", $"again{i}", (ulong)i + 100_000);

@@ -222,7 +222,7 @@ public sealed class TrustRulesTests
         );
         Assert.Equal(Table(state).GetWeight("sums"), Table(state).GetWeight("runs"));
 
-        // // Runs of another task type are separate outcomes. Correct sums do not compensate for runs that are clearly wrong.
+        // Runs of another task type are separate outcomes. Correct sums do not compensate for runs that are clearly wrong.
         state = After(state, ReplaySources.Predictions(ReplaySources.TaskType("other")), new Replay("runs", 5, 0));
         state = After(state, ReplaySources.TaskType("docs"), new Replay("split", 0, 12));
         state = After(state, ReplaySources.TaskType("other"), new Replay("split", 0, 12));

@@ -43,7 +43,7 @@ internal abstract class Attack
     /// <summary>Creates the attackers. Called before the honest peers join.</summary>
     public virtual void Prepare(GossipSimulation simulation, GossipScenario scenario)
     {
-        // // Attackers get the lowest node numbers, so their share is known from the start.
+        // Attackers get the lowest node numbers, so their share is known from the start.
         var count = Math.Max(1, (int)(AttackersPerHonestPeer * scenario.Peers));
         for (var i = 0; i < count; i++)
         {

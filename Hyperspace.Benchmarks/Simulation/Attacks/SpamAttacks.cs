@@ -90,7 +90,7 @@ internal sealed class InvalidMessagesAttack : Attack
 
     protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario)
     {
-        // // Sign the messages in advance, because the attacker's own cost is not measured.
+        // Sign the messages in advance, because the attacker's own cost is not measured.
         var invalid = Enumerable.Range(0, 50).Select(_ => simulation.Sign(number, [InvalidPayloadPrefix, 1, 2, 3])).ToList();
         var forged = invalid.ConvertAll(m => Tamper(m, scenario.Parameters));
         return new SpamNode(simulation, number, (attacker, to) =>

@@ -71,7 +71,7 @@ internal sealed class DhtLookup
                     SendRequest(peer);
                     break;
                 case QueryEffect.CancelRequest(var peer) when !_query.IsFinished:
-                    // // An offline peer cannot be dialed, so it is removed. A lost packet only counts as a failure, and several failures are needed for
+                    // An offline peer cannot be dialed, so it is removed. A lost packet only counts as a failure, and several failures are needed for
                     // removal.
                     _from.Server.Table = _network.Find(peer) is { IsOnline: true } ? _from.Server.Table.MarkFailed(peer) : _from.Server.Table.Remove(peer);
                     break;

@@ -74,7 +74,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
             var number = _nodes.Count;
             var id = SimulatedPeers.GetId(number);
 
-            // // Each peer has its own /16.
+            // Each peer has its own /16.
             var group = AddressBlock.From(new IPAddress([(byte)(20 + (number >> 8)), (byte)number, 1, 1]));
             var node = new DhtNode(number, id, CreateServer(id), group);
             var known = number == 0 ? null : PickRandomNode();
@@ -198,7 +198,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         return wait ? Run(lookup) : lookup;
     }
 
-    // // Addresses are only needed for dialing, which is not simulated.
+    // Addresses are only needed for dialing, which is not simulated.
     private KademliaServer CreateServer(PeerId id) => new(id, Options, static _ => []);
 
     private sealed class AnyValue : IRecordValidator

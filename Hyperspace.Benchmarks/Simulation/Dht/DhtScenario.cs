@@ -55,7 +55,7 @@ internal sealed record DhtScenario
                 puts++;
                 stored += replicas;
 
-                // // Another peer looks up the record after it has been stored.
+                // Another peer looks up the record after it has been stored.
                 network.Time.Schedule(IntervalMs, () => new DhtLookup(network, network.PickRandomNode(), key)
                     {
                         IsValueLookup = true,
@@ -73,7 +73,7 @@ internal sealed record DhtScenario
             }
         }
 
-        // // A peer that leaves during a lookup never completes it. Its query has timed out by this deadline.
+        // A peer that leaves during a lookup never completes it. Its query has timed out by this deadline.
         network.Time.RunUntil(network.Time.Now + (2 * (long)Options.QueryTimeout.TotalMilliseconds), () => running == 0);
         var times = gets.Select(g => g.Milliseconds).Order().ToList();
         var first = gets.Where(g => g.FirstValueMs is not null).Select(g => g.FirstValueMs!.Value).Order().ToList();

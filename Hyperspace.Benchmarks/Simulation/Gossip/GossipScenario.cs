@@ -60,7 +60,7 @@ internal sealed record GossipScenario
             honest.Add(simulation.Join(new RouterNode(simulation, simulation.Nodes.Count)));
             if (Attack is { JoinInterval: > 0 and var wait })
             {
-                // // Each peer dials only the peers that have already joined.
+                // Each peer dials only the peers that have already joined.
                 honest[i].TargetOutboundCount = Dials;
                 simulation.Run(wait);
             }
@@ -171,7 +171,7 @@ internal sealed record GossipScenario
                 return;
             }
 
-            // // No delivery is expected at a peer that is partitioned from the author at the start or end of the message's lifetime.
+            // No delivery is expected at a peer that is partitioned from the author at the start or end of the message's lifetime.
             side ??= simulation.PartitionSide;
             foreach (var node in simulation.HonestNodes)
             {

@@ -2,7 +2,7 @@ namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
 internal sealed partial class GossipSimulation
 {
-    // // Negotiating TCP, security and the muxer takes about three round trips.
+    // Negotiating TCP, security and the muxer takes about three round trips.
     private const int HandshakeTrips = 6;
     private readonly HashSet<(int, int)> _dialling = [];
 

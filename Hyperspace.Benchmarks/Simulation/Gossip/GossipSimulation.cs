@@ -212,7 +212,7 @@ internal sealed partial class GossipSimulation
 
     private int GetEncodedSize(GossipRpc control)
     {
-        // // Cache the size: a heartbeat announces the same IDs to several peers, and these are the most common RPCs.
+        // Cache the size: a heartbeat announces the same IDs to several peers, and these are the most common RPCs.
         var announcement = control is { IHave: [var ihave], Subscriptions: null, IWant: null, Graft: null, Prune: null, IDontWant: null } ? ihave.Ids : null;
         if (announcement is not null && ReferenceEquals(announcement, _lastIHave.Ids))
         {

@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class MatrixCommand
 {
     public static Command Create() =>
-        new("matrix", "Rank tools and agents by past results, vote on search results, and publish this peer's skills and agents.")
+        new("matrix", "Rank tools and agents by past results. Also records your votes, and publishes this peer's skills and agents.")
         {
             Search(),
             Feedback(),

@@ -36,7 +36,7 @@ public class LocalRunTests
         attempts = attempts.With(failed.Goal, new Attempts(failed.Tries, failed.Successes));
         for (var i = 0; i < 2; i++)
         {
-            // // Simulates several runs that are recorded before the first of them is written.
+            // Simulates several runs that are recorded before the first of them is written.
             var run = Make(Record(0.1, "yamux"), [], out _, attempts)!.Run;
             attempts = attempts.With(run.Goal, new Attempts(run.Tries, run.Successes));
         }
@@ -47,7 +47,7 @@ public class LocalRunTests
         Assert.Equal((4U, 1U), (next.Tries, next.Successes));
         Assert.Equal(new Attempts(2, 0), attempts.UndoAttempt(failed.Goal, success: true).Find(failed.Goal));
 
-        // // Without stored counts, attempts are derived from the runs. Counts that older versions wrote into repairs are ignored.
+        // Without stored counts, attempts are derived from the runs. Counts that older versions wrote into repairs are ignored.
         Assert.Equal(2U, Make(Record(1.0, "yamux"), [failed, repair], out _)!.Run.Tries);
     }
 

@@ -218,7 +218,7 @@ public sealed class TrajectoryStoreTests : IDisposable
     [Fact]
     public async Task Evicted_runs_are_not_requested_again()
     {
-        // // Simulates a neighbor with different limits or a different eviction threshold.
+        // Simulates a neighbor with different limits or a different eviction threshold.
         await using var store = Open(new ExperienceLimits { MaxRecordsPerTaskType = 16 });
         var theirs = Enumerable.Range(0, 60).Select(i => Runs.Sealed(2 + (i % 5), i / 60.0, $"goal {i}", i)).ToList();
         var comparison = Compare(await store.GetIdsAsync(Runs.TaskType));
