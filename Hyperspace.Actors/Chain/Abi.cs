@@ -31,7 +31,7 @@ internal static class Abi
         var names = types.Split(',', StringSplitOptions.RemoveEmptyEntries);
         return names.Length == arguments.Length
             ? new ParametersEncoder().EncodeAbiTypes([.. names.Select(ABIType.CreateABIType)], [.. names.Zip(arguments, ValidateArgument)])
-            : throw new ArgumentException($"The type list ({types}) requires {names.Length} arguments, but got {arguments.Length}.", nameof(arguments));
+            : throw new ArgumentException($"({types}) requires {names.Length} arguments, but got {arguments.Length}.", nameof(arguments));
     }
 
     // Check lengths here, because Nethereum silently pads a short address or bytes32. Nethereum validates numbers itself.

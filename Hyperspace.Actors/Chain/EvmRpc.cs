@@ -257,7 +257,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     private static JsonElement GetRequiredProperty(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member)
             ? member
-            : throw new IOException($"The blockchain node's response is missing '{name}'. The chain may not support EIP-1559.");
+            : throw new IOException($"The node's response is missing '{name}'. The chain may not support EIP-1559.");
 
     private IOException NodeFailure(string detail) => new($"The node for chain {_chain.ChainId} ({_chain.Name}) {detail}.");
 }

@@ -39,8 +39,8 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
                 ? (
                     new ChainEvents.Rejected(
                         intent.Id,
-                        $"The transaction was not executed, because another program sent a different transaction with the same nonce "
-                            + $"({newest.Nonce}) from this peer's wallet.",
+                        $"The transaction was not executed, because another program used its nonce ({newest.Nonce}) to send a different transaction "
+                            + $"from this peer's wallet.",
                         now
                     ),
                     false,

@@ -18,7 +18,7 @@ internal static class RpcValue
     public static byte[] ReadData(JsonElement result, int? size = null) =>
         result.ValueKind == JsonValueKind.String && Hex.TryParse(result.GetString(), out var data) && (size is null || data.Length == size)
             ? data
-            : throw new IOException("The blockchain node returned an invalid value: expected hex data of the requested size.");
+            : throw new IOException("The node returned an invalid value: expected hex data of the requested size.");
 
     /// <summary>Parses a quantity from a JSON-RPC result.</summary>
     /// <exception cref="IOException">The value is not a valid quantity of at most 256 bits.</exception>
@@ -28,7 +28,7 @@ internal static class RpcValue
         var digits = text.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : "";
         return digits.Length is > 0 and <= MaxQuantityDigits && digits.All(char.IsAsciiHexDigit) && (digits.Length == 1 || digits[0] != '0')
             ? BigInteger.Parse("0" + digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
-            : throw new IOException("The blockchain node returned an invalid value: expected a hex quantity.");
+            : throw new IOException("The node returned an invalid value: expected a hex quantity.");
     }
 
     /// <summary>Parses a quantity of at most 64 bits from a JSON-RPC result.</summary>

@@ -36,7 +36,7 @@ internal static class Secp256k1
             ? Available[0]
             : Available.FirstOrDefault(l => l.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
                 ?? throw new InvalidDataException(
-                    $"{EnvironmentVariable} is '{name}', but that library is not available on this machine. "
+                    $"{EnvironmentVariable} is '{name}', which is not available on this machine. "
                         + $"Available: {string.Join(" and ", Available.Select(l => l.Name))}."
                 );
 

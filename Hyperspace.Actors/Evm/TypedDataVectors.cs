@@ -90,7 +90,7 @@ public static class TypedDataVectors
 
         var (address, signature) = (Hex.Parse(TypedDataJson.GetString(row, "address")), Hex.Parse(TypedDataJson.GetString(row, "signature")));
         return !library.GetAddress(privateKey).AsSpan().SequenceEqual(address) ? "The address does not match the private key."
-            : !library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature) ? "Signing with the private key produces a different signature than expected."
+            : !library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature) ? "Signing with the private key produces a different signature."
             : !library.IsSignedBy(address, digest, signature) ? "The address recovered from the signature does not match the expected address."
             : null;
     }

@@ -126,7 +126,7 @@ public static partial class IdentityStore
             && verified.Address.Span.SequenceEqual(wallet.Address.Span)
             ? binding
             : throw new IdentityStoreException(
-                $"The file {path} is not a valid binding between {KeyFile} and {WalletFile}. It does not prove that both keys belong to the same "
+                $"The file {path} is not a valid binding: it does not prove that the keys in {KeyFile} and {WalletFile} belong to the same "
                     + $"peer{(reason.Length > 0 ? $" ({reason})" : "")}. If a key is corrupt, restore it from a backup. "
                     + $"If you replaced a key intentionally, delete {BindingFile} so that a new one is created."
             );

@@ -134,7 +134,7 @@ internal sealed partial class TaskTypeActor
         }
         else if (_pendingFollowCallers.Count >= MaxPendingRequests)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many requests are already waiting to subscribe to this task type. Try again shortly."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many requests to follow (subscribe to) this task type are pending. Try again shortly."));
         }
         else
         {

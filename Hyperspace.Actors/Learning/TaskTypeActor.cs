@@ -81,11 +81,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(exception =>
         {
-            _log.Error(
-                exception,
-                "A child actor failed while handling task type {0}. Its parent actor will restart when the next message for that task type arrives.",
-                _taskType
-            );
+            _log.Error(exception, "A child actor of task type {0} failed. The task type's actor will restart when it receives its next message.", _taskType);
             return Directive.Stop;
         });
 

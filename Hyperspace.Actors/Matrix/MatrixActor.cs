@@ -240,7 +240,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         {
             _lastFullWarning = now;
             _log.Warning(
-                "The capability index is full ({0} entries), so {1} tools, skills or agents of peer {2} were not added. "
+                "The capability index is full ({0} entries), so {1} capabilities of peer {2} were not added. "
                     + "Searches will not find them until other entries expire. This warning is logged at most once every {3} minutes.",
                 _state.Index.Count,
                 refused,

@@ -38,8 +38,7 @@ internal static class MatrixValidation
             ),
             _ when !CanLearn(vote.Id, vote.Query) => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid query: expected the text of the search being voted on, with at least one searchable word and at most "
-                    + $"{MatrixGossip.MaxQueryLength} characters."
+                $"Invalid query: expected the original search text, with at least one searchable word and at most {MatrixGossip.MaxQueryLength} characters."
             ),
             _ => null,
         };

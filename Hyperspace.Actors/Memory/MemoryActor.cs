@@ -107,7 +107,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
                     new Refusal(
                         ErrorCodes.Conflict,
                         "This peer has private notes encrypted with a different key. Importing the new key would make those notes unreadable. "
-                            + "Export the notes first, then delete them with memory.forget."
+                            + "Export and forget them first."
                     )
                 );
                 return;

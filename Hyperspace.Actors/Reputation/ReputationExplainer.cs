@@ -25,8 +25,8 @@ internal static class ReputationExplainer
                 CreateReason(
                     "replay",
                     replayed,
-                    $"The peer's published results were checked against {replayed.Count:0} outcomes that were later observed locally. "
-                        + $"The results predicted {replayed.For:0} of those outcomes correctly ({replayed.For / replayed.Count:P0})."
+                    $"The peer's published results were used to predict {replayed.Count:0} outcomes that were later observed locally. "
+                        + $"{replayed.For:0} of the predictions were correct ({replayed.For / replayed.Count:P0})."
                 )
             );
         }
@@ -61,7 +61,7 @@ internal static class ReputationExplainer
                     "calls",
                     calls,
                     $"About {calls.For:0.#} calls to the peer succeeded and {calls.Against:0.#} failed. In total, {record.PaidCalls} were paid "
-                        + $"calls. If the local agent rated a call, that rating replaces the call's result in these counts. Older calls have less weight."
+                        + $"calls. If the local agent rated a call, the rating counts instead of the call's result. Older calls have less weight."
                 )
             );
         }
@@ -77,8 +77,8 @@ internal static class ReputationExplainer
                     otherRaters == 0
                         ? $"The local agent rated the peer."
                         : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} rated this "
-                            + $"provider. Another peer's rating counts only if that peer has a payment receipt. "
-                            + $"Each rater counts at most once, and more trusted raters have more weight."
+                            + $"provider. Ratings from other peers count only with a payment receipt. "
+                            + $"Each rater counts at most once and is weighted by how much it is trusted."
                 )
             );
         }
@@ -90,8 +90,8 @@ internal static class ReputationExplainer
                     "caught",
                     record.PredictionsSinceLie,
                     $"On {caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} UTC, the outcomes that the peer reported "
-                        + $"were found to be false. Since then, its reports have matched later local observations {record.PredictionsSinceLie.For:0} times "
-                        + $"and contradicted them {record.PredictionsSinceLie.Against:0} times."
+                        + $"were found to be false. Since then, its reports have predicted {record.PredictionsSinceLie.For:0} local outcomes correctly and "
+                        + $"{record.PredictionsSinceLie.Against:0} incorrectly."
                 )
             );
         }
@@ -104,15 +104,13 @@ internal static class ReputationExplainer
         (earned, weight) switch
         {
             (> 0, _) => $"The outcomes that the peer reports are given a trust weight of {weight:0.##}.",
-            (_, > 0) => $"No other peer can confirm the peer yet. Until its reported outcomes can be checked, they are given a provisional trust weight of "
-                + $"{weight:0.##}.",
-            _ when record.LieDetectedAt is not null => "The outcomes that the peer reports are stored but ignored. "
-                + "They will count again after they have matched locally observed outcomes for some time.",
+            (_, > 0) => $"No other peer can confirm the peer yet, so the outcomes that it reports are given a provisional trust weight of {weight:0.##}.",
+            _ when record.LieDetectedAt is not null =>
+                "The outcomes that the peer reports are stored but ignored until they have matched locally observed outcomes for some time.",
             _ when TrustRules.HasEvidence(record, state.RequiredConfirmations) =>
                 "The outcomes that the peer reports are ignored, because they are no more accurate than random guesses.",
             _ => $"The peer is in quarantine, so the outcomes that it reports are ignored. Its reports will count once they have been compared with "
-                + $"{TrustRules.MinEvidence:0} locally observed outcomes. "
-                + $"They will also count if {state.RequiredConfirmations} independent peers confirm them.",
+                + $"{TrustRules.MinEvidence:0} locally observed outcomes, or once {state.RequiredConfirmations} independent peers confirm them.",
         };
 
     private static ReputationReason CreateReason(string kind, Tally tally, string text) =>

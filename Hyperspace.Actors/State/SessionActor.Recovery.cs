@@ -155,7 +155,7 @@ internal sealed partial class SessionActor
         else
             Log.Error(
                 "A payment exceeds the budget that was reserved for it. "
-                    + "The payment channel reports that request {0} cost {1}, but only {2} was reserved. Details: {3}",
+                    + "The payment channel reports that request {0} cost {1}, but only {2} was reserved: {3}",
                 reservation.ReservationId,
                 payment.Cost,
                 reservation.Amount,

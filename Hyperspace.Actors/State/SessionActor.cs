@@ -60,7 +60,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         Command<ISessionMessage>(OnCommand);
         Command<PollPayment>(OnPollPayment);
         Command<PaymentStatus>(OnPaymentStatus);
-        Command<Refusal>(refusal => Log.Warning("Payment status query to the payer's channel actor failed: {0} {1}", refusal.Code, refusal.Message));
+        Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
         Command<ReceiveTimeout>(_ => PassivateIfIdle());
         Command<PollGateway>(_ => PollRecoveredCalls());
         Command<CallsEnded>(OnCallsEnded);

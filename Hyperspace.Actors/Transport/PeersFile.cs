@@ -60,8 +60,7 @@ internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory log
     [LoggerMessage(
         EventId = 2103,
         Level = LogLevel.Warning,
-        Message = "The file of known peers could not be {Done} ({Path}). "
-            + "This peer keeps running, but you must pass --bootstrap the next time you start it. Reason: {Error}"
+        Message = "The file of known peers could not be {Done} ({Path}). This peer keeps running, but needs --bootstrap at the next start. Reason: {Error}"
     )]
     private partial void LogFailed(string done, string path, string error);
 }

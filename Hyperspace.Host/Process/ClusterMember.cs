@@ -130,7 +130,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             var problem = ValidateGateway(gateway) ?? await TryServeAsync(gateway);
             if (problem is not null && problem != lastProblem && _status.LeaderGateway == gateway)
             {
-                warn($"This follower process can still replace the leader in a failover, but cannot take on any of the leader's work until then. {problem}");
+                warn($"This follower process can still replace the leader in a failover, but does not share the leader's work. {problem}");
             }
 
             (previousGateway, lastProblem) = (gateway, problem);
@@ -156,7 +156,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
     private string? ValidateGateway(GatewayEntry gateway) =>
         gateway.BuildDigest != ClusterMemberExtensions.BuildDigest
-            ? "This process runs a different build than the cluster's leader, and will not join the cluster until both run the same build."
+            ? "This process runs a different build than the leader. This process will join the cluster once both run the same build."
         : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
             ? "This process and the leader differ in at least one of these settings: --chains, --max-credit, --profile or the refund policy for "
                 + "failed calls. Use the same settings for all processes."

@@ -64,8 +64,8 @@ internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
             if (!_stop.IsCancellationRequested)
             {
                 await Console.Error.WriteLineAsync(
-                    $"This process failed to warm up (precompile) its code. "
-                        + $"If the cluster's leader fails, this process will need a few seconds longer to replace it. Reason: {e.Message}"
+                    $"This process failed to warm up its code, so it will need a few seconds longer to replace the leader in a failover. "
+                        + $"Reason: {e.Message}"
                 );
             }
         }

@@ -122,7 +122,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             : (
                 default,
                 "The record store is full, and no record was evicted. "
-                    + "The store keeps the keys that are closest to this peer's id, and the new key is farther away than every stored key."
+                    + "The store prefers keys that are close to this peer's id, and all stored keys are closer than the new key."
             );
     }
 

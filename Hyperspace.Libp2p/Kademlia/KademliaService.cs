@@ -162,8 +162,8 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         if (!stored.Span.SequenceEqual(value.Span))
         {
             throw new ArgumentException(
-                "This key already has a value, which the validator for the key's namespace prefers to the new value. "
-                    + "Get the stored value, then put a value that the validator ranks higher.",
+                "This key already has a value, and the namespace's validator ranks that value above the new one. "
+                    + "Get the stored value, then put a value that ranks higher.",
                 nameof(value)
             );
         }

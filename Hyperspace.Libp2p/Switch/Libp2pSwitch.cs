@@ -253,8 +253,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         {
             Dialer.Discard(upgraded);
             throw new IOException(
-                $"The connection with {upgraded.RemotePeer} was rejected. "
-                    + $"Either a connection limit was reached, or this peer's libp2p switch is shutting down."
+                $"The connection with {upgraded.RemotePeer} was rejected because a connection limit was reached or this peer's libp2p switch is "
+                    + $"shutting down."
             );
         }
 

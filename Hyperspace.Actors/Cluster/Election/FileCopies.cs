@@ -88,9 +88,9 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
             if ((bool)(await changed.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
             {
                 throw new DatabaseException(
-                    $"{dataDirectory} contains data that is missing from the database {database.Url}. The data cannot be imported, because another "
-                        + $"process of this peer has already written to that database. To keep the directory's data, stop the other processes and recreate "
-                        + $"the database. To keep the database's data, move the *.db files out of the directory."
+                    $"{dataDirectory} contains data that is missing from the database {database.Url}. The data cannot be imported, "
+                        + $"because another process has already run the peer on that database. To keep the directory's data, stop the other processes and "
+                        + $"recreate the database. To keep the database's data, move the *.db files out of the directory."
                 );
             }
 

@@ -51,8 +51,8 @@ internal static class JournalMigration
         if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string location)
         {
             throw new DatabaseException(
-                $"The database {url} is empty. This peer's data, including its funds, is still in {location}. To migrate the data into the database, "
-                    + $"first start the peer from that location. If the data at that location is lost, recreate the database."
+                $"The database {url} is empty. This peer's data, including its funds, is still in {location}. "
+                    + $"To migrate the data, first start the peer from that location. If the data at that location is lost, recreate the database."
             );
         }
     }

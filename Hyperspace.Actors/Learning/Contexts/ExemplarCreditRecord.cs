@@ -72,16 +72,15 @@ internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, 
         {
             refusal = new Refusal(
                 ErrorCodes.BadEnvelope,
-                "The gossip message has the wrong type or task type. "
-                    + "It must contain exemplar credits (usage counts of example runs), and its task type must match the gossip topic."
+                "The gossip message has the wrong type or task type: expected exemplar credits (usage counts of example runs) for the topic's task type."
             );
         }
         else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsValidCredit))
         {
             refusal = new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid exemplar credits (usage counts of example runs): expected 1 to {MaxPerEnvelope} entries. "
-                    + $"Each entry needs a 32-byte run id and a count of 1 to {MaxCount} uses. An entry must not have more successes than uses."
+                $"Invalid exemplar credits (usage counts of example runs): expected 1 to {MaxPerEnvelope} entries. Each entry needs a 32-byte run id "
+                    + $"and a retrieval count of 1 to {MaxCount}. An entry's success count must not exceed its retrieval count."
             );
         }
 

@@ -36,7 +36,7 @@ internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IR
             envelope.Type != EnvelopeTypes.PlaybookDelta
                 ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a playbook update.")
             : delta.TaskType != taskType
-                ? new Refusal(ErrorCodes.BadEnvelope, "The playbook update is for a different task type than the one that its gossip topic covers.")
+                ? new Refusal(ErrorCodes.BadEnvelope, "The playbook update is for a different task type than the gossip topic that it was sent on.")
             : PlaybookRules.Validate(delta);
         var author = envelope.Author.ToString();
         return refusal is not null

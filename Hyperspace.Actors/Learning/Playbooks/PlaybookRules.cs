@@ -118,14 +118,14 @@ public static partial class PlaybookRules
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
                     "Invalid bullet (lesson) in the playbook update. The section name may contain only a-z and '-', and the text must be a single "
-                        + "line of visible characters. The feedback counts (helpful, harmful and neutral) must not exceed the maximum. "
-                        + "Each of the lesson's sources must be a trajectory id."
+                        + "line of visible characters. The helpful, harmful and neutral counts must not exceed their maximum. "
+                        + "Each source must be a trajectory id."
                 )
             : !delta.Tombstones.All(IsValidTombstone)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
-                    $"Invalid tombstone (the record of a deleted playbook lesson): expected the lesson's id and valid feedback counts from each "
-                        + $"author. The counts must be sorted by author, and there can be at most {MaxAuthorsSeen} authors."
+                    $"Invalid tombstone (the record of a deleted playbook lesson): expected the lesson's id and valid feedback counts per author. "
+                        + $"The counts must be sorted by author, with at most {MaxAuthorsSeen} authors."
                 )
             : null;
     }

@@ -56,8 +56,8 @@ internal sealed class ReflectorActor : HandlerActor
             if (long.IsPow2(_skippedCount))
             {
                 _log.Warning(
-                    "Runs of task type {0} arrive faster than the language model can analyze them. "
-                        + "So far, {1} runs were not analyzed and were rated only by whether they succeeded.",
+                    "Runs of task type {0} arrive faster than the model can analyze them. "
+                        + "So far, {1} runs were not analyzed and were rated by their outcome alone.",
                     finished.TaskType,
                     _skippedCount
                 );
@@ -94,7 +94,7 @@ internal sealed class ReflectorActor : HandlerActor
         if (done.Failure is not null)
         {
             _log.Warning(
-                "The model failed to analyze a run of task type {0}, so the run was rated only by whether it succeeded. Reason: {1}",
+                "The model failed to analyze a run of task type {0}, so the run was rated by its outcome alone. Reason: {1}",
                 _current!.Run.TaskType,
                 done.Failure
             );

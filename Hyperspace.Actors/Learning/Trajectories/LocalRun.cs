@@ -52,8 +52,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
         {
             refusal = new Refusal(
                 ErrorCodes.InvalidParams,
-                "The 'repairs' parameter must be the id of an earlier, failed run that had the same input and is still stored. "
-                    + "Record the run without 'repairs'."
+                "The 'repairs' parameter must be the id of a stored run that failed on the same input. Record the run without 'repairs'."
             );
             return null;
         }

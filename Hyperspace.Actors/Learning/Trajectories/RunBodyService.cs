@@ -108,7 +108,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITr
                 null,
                 new Refusal(
                     ErrorCodes.BadEnvelope,
-                    "The full version of the run does not match the truncated version, which the run's author signed. Use the truncated version instead."
+                    "The full version of the run does not match the truncated version that its author signed. Use the truncated version instead."
                 )
             );
     }

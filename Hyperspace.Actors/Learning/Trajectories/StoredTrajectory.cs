@@ -181,7 +181,7 @@ internal sealed class StoredTrajectory
 
         refusal =
             envelope.Type != EnvelopeTypes.Trajectory ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a trajectory.")
-            : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The run is for a different task type than the one that its gossip topic covers.")
+            : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The run is for a different task type than the gossip topic that it was sent on.")
             : TrajectoryRules.Validate(run);
         return refusal is null ? new StoredTrajectory(envelope, run) : null;
     }

@@ -55,8 +55,7 @@ internal sealed partial class TrajectoryActor
         Receive<ReloadFailed>(failed =>
             _log.Warning(
                 failed.Cause,
-                "Failed to reload the runs of task type {0} after the trust scores of their authors changed. "
-                    + "The reload will be retried the next time a score changes.",
+                "Failed to reload the runs of task type {0} after the trust in their authors changed. The reload will be retried on the next change.",
                 _taskType
             )
         );

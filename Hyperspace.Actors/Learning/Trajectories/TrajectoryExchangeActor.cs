@@ -160,8 +160,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
             replyTo.Tell(
                 new Refusal(
                     ErrorCodes.RateLimited,
-                    "This peer has not loaded its data for the task type yet, and too many received records are already queued. "
-                        + "Send the remaining records later."
+                    "This peer has not loaded the task type yet, and too many records of that type are already queued. Send the remaining records later."
                 )
             );
         }

@@ -67,13 +67,13 @@ public static class TrajectoryRules
 
         if (run.Tries > MaxTries || run.Successes > run.Tries)
         {
-            return Invalid($"Invalid attempt counts for the run: expected at most {MaxTries} tries and no more successes than tries.");
+            return Invalid($"Invalid attempt counts: expected at most {MaxTries} tries and no more successes than tries.");
         }
 
         if (run.BodyHash.Length is not (0 or 32) || (run.BodyHash.Length == 0) != (run.BodyBytes == 0) || run.BodyBytes > MaxEnvelopeBytes)
         {
             return Invalid(
-                $"Invalid hash or size: a truncated run must specify both the size and the 32-byte SHA-256 hash of the full run. "
+                $"Invalid hash or size: a truncated run must include the 32-byte SHA-256 hash and the size of the full run. "
                     + $"The size must be at most {MaxEnvelopeBytes} bytes."
             );
         }

@@ -111,7 +111,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
         EndWork();
         _log.Warning(
-            "The embedding model returned no vectors for {0} tools, skills or agents; will retry in {1} s. Reason: {2}",
+            "The embedding model returned no vectors for {0} capabilities; retry in {1} s: {2}",
             stored.Count,
             stored.Backoff.TotalSeconds,
             stored.Failure ?? "the response contains no vectors"

@@ -69,8 +69,8 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
         {
             return new Refusal(
                 ErrorCodes.TooLarge,
-                $"Storage quota exceeded on peer {self}: your notes use {used / Megabyte} MB of {quota / Megabyte} MB. "
-                    + $"Forget (delete) notes that you no longer need, or buy more quota if that peer offers the \"memory-storage\" tool."
+                $"Storage quota exceeded on peer {self}: you use {used / Megabyte} MB of {quota / Megabyte} MB. "
+                    + $"Forget notes that you no longer need, or buy more quota if that peer offers the \"memory-storage\" tool."
             );
         }
 
@@ -87,8 +87,8 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
             && _bytesByAuthor.Where(used => IsStranger(used.Key)).Sum(used => used.Value) + additionalBytes > strangerQuota
             ? new Refusal(
                 ErrorCodes.TooLarge,
-                $"Peer {self} reserves its remaining storage for paying peers and for peers that host replicas of other peers' notes. "
-                    + $"Host replicas yourself, or buy quota if that peer offers the \"memory-storage\" tool."
+                $"Peer {self} reserves its remaining storage for peers that host replicas of other peers' notes or have bought quota. "
+                    + $"Host replicas yourself, or buy quota if the \"memory-storage\" tool is offered."
             )
             : null;
 

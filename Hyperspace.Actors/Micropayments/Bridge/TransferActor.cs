@@ -54,7 +54,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         Command<TransferCommands.Get>(get =>
             Sender.Tell(
                 (object?)_state.Transfers.GetValueOrDefault(get.ChannelId)?.ToView()
-                    ?? new Refusal(ErrorCodes.NotFound, "No transfer to another chain was found for this payment channel.")
+                    ?? new Refusal(ErrorCodes.NotFound, "No transfer of this payment channel to another chain was found.")
             )
         );
         Command<Continue>(OnContinue);
@@ -105,8 +105,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             {
                 return new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"Could not read the wallet's balance on chain {begin.ToChainId}. The channel's transfer to that chain was not started. "
-                        + $"{(e is IOException ? e.Message : "")}"
+                    $"Could not read the wallet's balance on chain {begin.ToChainId}. The transfer was not started. {(e is IOException ? e.Message : "")}"
                 );
             }
         }
@@ -148,7 +147,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         var payers = _registry.Get<ActorKeys.PayerChannels>();
         if (await payers.Ask<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) is not PayerChannelHistory history)
         {
-            return new StepEnded(id, null, null, "This peer could not load the payment channels that it has with this payee.");
+            return new StepEnded(id, null, null, "This peer could not load its payment channels to this payee.");
         }
 
         if (TransferState.Observe(transfer, history.Channels) is { } seen)

@@ -57,7 +57,7 @@ internal sealed record TransferState
             ),
             { Opening: true } or { Phase: not ChannelPhase.Open } => (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, "Only an open channel can be transferred to another chain. This channel is opening, closing or closed.")
+                new Refusal(ErrorCodes.ChannelRefused, "Only an open channel can be transferred. This channel is opening, closing or closed.")
             ),
             _ when !chains.Contains(begin.ToChainId) => (
                 null,
@@ -69,18 +69,15 @@ internal sealed record TransferState
             _ when channel.ChainId == begin.ToChainId => (null, new Refusal(ErrorCodes.InvalidParams, $"The channel is already on chain {begin.ToChainId}.")),
             _ when channel.Deposit.MicroUnits <= channel.Accepted.MicroUnits => (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, "The channel's deposit is exhausted. Close the channel instead of transferring it.")
+                new Refusal(ErrorCodes.ChannelRefused, "The channel's deposit is exhausted. Close the channel instead.")
             ),
             _ when Open.Any(transfer => transfer.Begun.ChannelKey == channel.ChannelKey) => (
                 null,
-                new Refusal(ErrorCodes.Conflict, "Another channel to this payee is being transferred between chains. Wait for that transfer to finish.")
+                new Refusal(ErrorCodes.Conflict, "Another channel to this payee is being transferred. Wait for that transfer to finish.")
             ),
             _ when Open.Count() >= MaxConcurrentTransfers => (
                 null,
-                new Refusal(
-                    ErrorCodes.RateLimited,
-                    $"Too many channel transfers between chains are in progress (maximum {MaxConcurrentTransfers}). Try again later."
-                )
+                new Refusal(ErrorCodes.RateLimited, $"Too many channel transfers are in progress (maximum {MaxConcurrentTransfers}). Try again later.")
             ),
             _ => (new TransferEvents.Begun(begin.ChannelId, channel.ChannelKey, channel.ChainId, begin.ToChainId, now), null),
         };
@@ -112,9 +109,9 @@ internal sealed record TransferState
                         new TransferEvents.Opened(id, open.ChannelId.Value),
                     var other => new TransferEvents.Failed(
                         id,
-                        $"Another channel to this payee, {other.ChannelId}, was opened during the transfer between chains. The old channel's "
-                            + $"remaining deposit of {transfer.Moved} was refunded on chain {transfer.Begun.FromChainId}. "
-                            + $"To finish the transfer, close the channel that was just opened, then open a new one on chain {transfer.Begun.ToChainId}."
+                        $"Another channel to this payee, {other.ChannelId}, was opened during the transfer. The old channel's remaining deposit of "
+                            + $"{transfer.Moved} was refunded on chain {transfer.Begun.FromChainId}. "
+                            + $"Close the other channel, and open a new one on chain {transfer.Begun.ToChainId}."
                     ),
                 };
             default:

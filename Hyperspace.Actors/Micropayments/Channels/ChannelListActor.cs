@@ -46,7 +46,7 @@ internal sealed partial class ChannelListActor : JournaledActor
                     : new Refusal(
                         ErrorCodes.RateLimited,
                         $"Refund limit reached: {ChannelLimits.RefundsPerWindow} failed calls were refunded today. "
-                            + $"Further calls are refunded only while your refunds total no more than you have paid for successful calls."
+                            + $"Further calls are refunded only if your total refunds do not exceed your total spending on successful calls."
                     )
             )
         );

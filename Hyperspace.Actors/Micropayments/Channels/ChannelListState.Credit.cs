@@ -98,7 +98,7 @@ internal sealed partial record ChannelListState
                 ),
             _ when Int128.Abs(Apply(moved).Settled[(record.Counterparty, record.Amount.Currency)]) > Amount.MaxMicroUnits => (
                 null,
-                new Refusal(ErrorCodes.InvalidAmount, "The net total of all payments to and from this counterparty would exceed the maximum supported amount.")
+                new Refusal(ErrorCodes.InvalidAmount, "The total of all payments with this counterparty would exceed the maximum amount.")
             ),
             _ => (moved, null),
         };

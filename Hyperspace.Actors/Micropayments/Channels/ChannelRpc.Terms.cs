@@ -23,8 +23,7 @@ internal sealed partial class ChannelRpc
             {
                 RefusedCode = ErrorCodes.ChannelRefused,
                 RefusedMessage =
-                    "This peer does not accept the requested currency on the requested chain. "
-                    + "To get this peer's payment terms, ask again without a currency or chain.",
+                    "This peer does not accept the requested currency on the requested chain. Omit the currency and chain to get this peer's payment terms.",
             };
         }
 

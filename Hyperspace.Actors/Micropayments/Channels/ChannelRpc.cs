@@ -263,7 +263,7 @@ internal sealed partial class ChannelRpc(
                 },
                 refusal.Message
             )
-            : new InvalidOperationException($"Unexpected reply from the payee channel actor: {result.Refusal?.Message ?? result.Value!.GetType().Name}");
+            : new InvalidOperationException($"Unexpected reply from the payee channel: {result.Refusal?.Message ?? result.Value!.GetType().Name}");
 
     private static T Parse<T>(MessageParser<T> parser, RpcCall call)
         where T : IMessage<T>

@@ -87,7 +87,7 @@ internal sealed partial class PayeeChannelActor
         {
             return new Refusal(
                 ErrorCodes.PeerUnreachable,
-                $"Could not read the payment channel from chain {terms.ChainId}. Try again. {(e is IOException ? e.Message : "")}"
+                $"Could not read the channel from chain {terms.ChainId}. Try again. {(e is IOException ? e.Message : "")}"
             );
         }
     }
@@ -121,7 +121,7 @@ internal sealed partial class PayeeChannelActor
                             null,
                             new Refusal(
                                 ErrorCodes.ChannelRefused,
-                                "The escrow contract has no channel with this ID. "
+                                "The escrow has no channel with this ID. "
                                     + "Open the channel in the escrow first, and wait for the transaction to be confirmed."
                             )
                         )

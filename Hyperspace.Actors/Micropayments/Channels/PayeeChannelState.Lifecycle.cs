@@ -231,8 +231,8 @@ internal sealed partial record PayeeChannelState
         escrow switch
         {
             { Finalized: true } => "The channel is already closed, and channel IDs cannot be reused. Open a new channel with a new salt.",
-            { CloseRequestedAt: > 0 } => "The payer has asked the escrow contract to close this channel. Open a new channel.",
-            _ when !escrow.Payee.Span.SequenceEqual(payee) => "The escrow contract lists a wallet other than this peer's as the payee of this channel.",
+            { CloseRequestedAt: > 0 } => "The payer has requested to close this channel in the escrow. Open a new channel.",
+            _ when !escrow.Payee.Span.SequenceEqual(payee) => "The escrow contract lists a payee for this channel that is not this peer's wallet.",
             _ when !escrow.Token.Span.SequenceEqual(token) => "The channel's deposit in the escrow contract is in a token that this peer does not accept.",
             _ when escrow.Deposit <= escrow.Settled => "The channel in the escrow has no remaining funds.",
             _ => null,
@@ -256,17 +256,17 @@ internal sealed partial record PayeeChannelState
             _ when bound.Peer.ToString() != open.PayerPeerId.Value =>
                 "The identity binding (the proof that links a peer ID to a wallet) does not belong to the calling peer.",
             _ when !bound.Address.Span.SequenceEqual(terms.Payer.Span) =>
-                "The payer's wallet address does not match the wallet in the payer's identity binding (the proof that links a peer ID to a wallet).",
-            _ when !terms.Payee.Equals(localTerms.Payee) => "The payee's address in the channel terms is not this peer's wallet.",
+                "The payer's wallet address does not match the wallet that its identity binding links to its peer ID.",
+            _ when !terms.Payee.Equals(localTerms.Payee) => "The payee's address does not match this peer's wallet.",
             _ when !terms.Token.Equals(localTerms.Token) || !terms.Escrow.Equals(localTerms.Escrow) || terms.ChainId != localTerms.ChainId =>
-                "The token, escrow and chain of the channel must match this peer's payment terms.",
+                "The token, escrow and chain must match this peer's payment terms.",
             _ when terms.Domain != (uint)ChannelDomain.Native =>
                 "Vouchers on a channel between peers must be signed with Hyperspace's native EIP-712 domain, not the legacy domain.",
             _ when terms.Currency != localTerms.Currency => $"Unsupported currency: this peer accepts {localTerms.Currency}.",
             _ when terms.DepositMicro == 0 => "The deposit must be greater than zero.",
             _ when escrow is not null => null,
             _ when open.RequiresEscrow =>
-                "The escrow contract has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.",
+                "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.",
             _ when terms.DepositMicro > Amount.MaxMicroUnits => "The deposit exceeds the maximum amount.",
             _ => null,
         };

@@ -68,8 +68,8 @@ internal sealed partial record PayeeChannelState
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentInsufficient,
-                    $"The request costs {accept.Price}, but the voucher's cumulative amount leaves only {ToAmount(balance)} after earlier spending "
-                        + $"is deducted. Sign a voucher for at least {ToAmount(required)}.",
+                    $"The request costs {accept.Price}, but the voucher leaves only {ToAmount(balance)} after earlier spending is deducted. "
+                        + $"Sign a voucher for at least {ToAmount(required)}.",
                     required
                 );
         }
@@ -133,8 +133,7 @@ internal sealed partial record PayeeChannelState
                 : RefuseVoucher(
                     spend.RequestId,
                     ErrorCodes.Conflict,
-                    "This request was already paid with a different amount, or a status query has already declared it permanently unpaid. "
-                        + "Use a new request ID."
+                    "This request was already paid with a different amount, or its ID was invalidated by a status query. Use a new request ID."
                 );
         }
 
@@ -202,7 +201,7 @@ internal sealed partial record PayeeChannelState
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"Too many status queries ({VoidedSinceVoucher}) for unpaid requests have arrived since your last voucher. "
+                $"Too many status queries ({VoidedSinceVoucher}) have asked about unpaid requests since the last voucher was sent. "
                     + $"Pay for a request before you send another status query."
             );
         }
@@ -241,7 +240,7 @@ internal sealed partial record PayeeChannelState
             ? RefuseVoucher(
                 requestId,
                 ErrorCodes.ChannelNotFound,
-                "The payer has asked the escrow contract to close the channel, so vouchers are no longer accepted. Open a new channel."
+                "The payer has requested to close the channel in the escrow, so vouchers are no longer accepted. Open a new channel."
             )
         : null;
 

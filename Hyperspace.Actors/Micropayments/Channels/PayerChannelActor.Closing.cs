@@ -187,10 +187,7 @@ internal sealed partial class PayerChannelActor
         Sender.Tell(
             reply switch
             {
-                null => new Refusal(
-                    ErrorCodes.PeerUnreachable,
-                    $"Could not reach the payee to close the channel. Try again. Reason: {response.Response.Failure}"
-                ),
+                null => new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. Try again. {response.Response.Failure}"),
                 { RefusedCode.Length: > 0 } => new Refusal(
                     ErrorCodes.ChannelRefused,
                     $"The payee refused to close the channel: {Truncate(reply.RefusedMessage)}"
@@ -268,7 +265,7 @@ internal sealed partial class PayerChannelActor
             response.Reply is null
                 ? new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"Could not reach the payee to close the channel. The request will be retried automatically. Reason: {response.Failure}"
+                    $"Could not reach the payee to close the channel. The request will be retried automatically. {response.Failure}"
                 )
                 : State.ToView()
         );

@@ -151,8 +151,8 @@ internal sealed partial class PayerChannelActor
         if (missingEvents is not null)
         {
             Log.Warning(
-                "The journal of {0} was missing payments or channels, which can happen after a backup is restored. "
-                    + "They were recovered from proof that the payee provided.",
+                "The journal of {0} was missing payments or channels. They were recovered from proof that the payee provided. "
+                    + "Records can be missing after a backup is restored.",
                 PersistenceId
             );
         }

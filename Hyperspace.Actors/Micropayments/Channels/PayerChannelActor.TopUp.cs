@@ -93,7 +93,7 @@ internal sealed partial class PayerChannelActor
             // The payee may have applied the top-up, so retry until the payee confirms or rejects it.
             var unreachable = new Refusal(
                 ErrorCodes.PeerUnreachable,
-                $"Could not reach the payee to increase the deposit. The request will be retried automatically. Reason: {response.Failure}"
+                $"Could not reach the payee to increase the deposit. The request will be retried automatically. {response.Failure}"
             );
             ReplyToAll(_topUpWaiters, unreachable);
             CompleteAutoTopUp(unreachable);

@@ -59,7 +59,7 @@ internal sealed partial record PayerChannelState
             _ when Funded => FundingInProgress,
             _ when Contradictions > MaxContradictions => new Refusal(
                 ErrorCodes.ChannelRefused,
-                "This payee has repeatedly reported a voucher as rejected but later counted the same voucher as paid. "
+                "This payee has repeatedly reported a voucher as rejected and later counted it as paid. "
                     + "This peer will sign no more vouchers for the payee. Use another provider."
             ),
             _ => null,
@@ -67,7 +67,7 @@ internal sealed partial record PayerChannelState
 
     // Replacing a channel that is being funded would leave its deposit untracked in the escrow.
     private Refusal FundingInProgress =>
-        new(ErrorCodes.Conflict, $"Channel {ToView().ChannelId} is being funded with {ToAmount(DepositMicro)}. Try again when the channel is open.");
+        new(ErrorCodes.Conflict, $"Channel {ToView().ChannelId} is being funded with {ToAmount(DepositMicro)}. Try again when it is open.");
 
     /// <summary>
     /// Decides whether to start a top-up. Returns either the event to persist or a refusal. Returns neither if the deposit is already high enough or the same
@@ -87,7 +87,7 @@ internal sealed partial record PayerChannelState
             ),
             _ when ToppingUpMicro > 0 && (topUp.ExpectedDepositMicro is not null || ToppingUpMicro != topUp.DepositMicro) => (
                 null,
-                new Refusal(ErrorCodes.Conflict, $"A top-up of the deposit to {ToAmount(ToppingUpMicro)} is already in progress. Wait for it to complete.")
+                new Refusal(ErrorCodes.Conflict, $"A top-up to {ToAmount(ToppingUpMicro)} is already in progress. Wait for it to complete.")
             ),
             _ when topUp.DepositMicro <= DepositMicro => (null, null),
             _ => (ToppingUpMicro > 0 ? null : new PayerChannelEvents.TopUpBegun(topUp.DepositMicro), null),
@@ -101,10 +101,7 @@ internal sealed partial record PayerChannelState
             ? ToppingUpMicro > 0
                 ? (
                     null,
-                    new Refusal(
-                        ErrorCodes.Conflict,
-                        $"A top-up of the deposit to {ToAmount(ToppingUpMicro)} is in progress. Close the channel after the top-up completes."
-                    )
+                    new Refusal(ErrorCodes.Conflict, $"A top-up to {ToAmount(ToppingUpMicro)} is in progress. Close the channel after the top-up completes.")
                 )
                 : (IsClosing ? null : new PayerChannelEvents.ClosingBegun(), null)
             : (null, NotOpen);

@@ -42,7 +42,7 @@ internal sealed partial record PayerChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                "This payee has repeatedly reported a voucher as rejected but later counted the same voucher as paid. "
+                "This payee has repeatedly reported a voucher as rejected and later counted it as paid. "
                     + "This peer will sign no more vouchers for the payee. Use another provider."
             );
         }
@@ -94,7 +94,7 @@ internal sealed partial record PayerChannelState
             : pay.IsDepositOnly
                 ? Refuse(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining in its deposit. Top up the channel."
+                    $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel."
                 )
             : new PayDecision.QueryCredit();
     }
@@ -211,17 +211,14 @@ internal sealed partial record PayerChannelState
                 null,
                 new Refusal(
                     ErrorCodes.Conflict,
-                    $"The payment for stream {raise.RequestId} cannot be increased, because the stream has no payment in progress. Start the stream first."
+                    $"The payment for stream {raise.RequestId} cannot be increased, because no such payment is in progress. Start the stream first."
                 )
             );
         }
 
         if (raise.Increment.Currency != Currency || raise.Increment.IsZero)
         {
-            return (
-                null,
-                new Refusal(ErrorCodes.InvalidAmount, $"The amount added to a stream's payment must be greater than zero and in the currency {Currency}.")
-            );
+            return (null, new Refusal(ErrorCodes.InvalidAmount, $"The amount added to a stream's payment must be in {Currency} and greater than zero."));
         }
 
         if (IsClosing || Contradictions > MaxContradictions)

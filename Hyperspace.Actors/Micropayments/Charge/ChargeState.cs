@@ -144,7 +144,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     ? Refuse(
                         ErrorCodes.AlreadyServed,
                         "This request was already paid and served, and was not charged again. To retrieve the response, send the original "
-                            + "Idempotency-Key. The payment credential alone is not enough, because anyone can now read it on the blockchain."
+                            + "Idempotency-Key. The payment credential alone is not enough, because it is now public on the blockchain."
                     )
                 : new ChargeDecision(null, CreateRepeatedReply(known));
         }
@@ -152,7 +152,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
         var micro = authorization.Value.MicroUnits;
         if (authorization.PayerKey != PayerKey || micro is 0 or > Amount.MaxMicroUnits)
         {
-            return Refuse(ErrorCodes.InvalidAmount, "The payment authorization belongs to a different payer, or its amount is out of range.");
+            return Refuse(ErrorCodes.InvalidAmount, "The authorization belongs to a different payer, or its amount is out of range.");
         }
 
         if (authorization.ValidBefore <= (ulong)now.ToUnixTimeSeconds())
@@ -173,7 +173,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"This peer already stores the maximum of {Payments.Count} payment authorizations from this wallet address. "
+                $"This peer already stores {Payments.Count} payment authorizations from this wallet address, which is the maximum. "
                     + $"Try again when some have expired."
             );
         }

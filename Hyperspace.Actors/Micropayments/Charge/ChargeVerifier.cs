@@ -174,7 +174,7 @@ internal sealed class ChargeVerifier(
 
         if (!EvmCharge.IsNonceForChallenge(transfer.Authorization.Nonce.Span, challenge))
         {
-            return Reject(PaymentProblem.NotVerified("The authorization's nonce is not the keccak256 hash of the challenge's id and realm."));
+            return Reject(PaymentProblem.NotVerified("The nonce is not the keccak256 hash of the challenge's id and realm."));
         }
 
         var (charge, problem) = Verify(transfer, target, route, PaymentProtocol.Mpp);
@@ -204,7 +204,7 @@ internal sealed class ChargeVerifier(
         // A payment without a resource is bound to the first request that it is sent with.
         if (payment.Url is { } url && url != GetUrl(route))
         {
-            return Reject(PaymentProblem.InvalidChallenge("The payment is for a different resource. Pay for the resource URL that this response specifies."));
+            return Reject(PaymentProblem.InvalidChallenge("The payment is for a different resource. Pay for the resource in this response."));
         }
 
         return
@@ -236,11 +236,7 @@ internal sealed class ChargeVerifier(
             X402Version1.GetNetworkName(c.Chain.ChainId) == network && c.Chain.Token.Currency == route.Price.Currency.Code
         );
         return target.Chain is null
-            ? Reject(
-                PaymentProblem.InvalidChallenge(
-                    "The network (blockchain) of the payment is not one of the offered payment options. Choose an option from this response."
-                )
-            )
+            ? Reject(PaymentProblem.InvalidChallenge("The network is not one of the offered payment options. Choose an option from this response."))
             : Verify(transfer, target, route, PaymentProtocol.X402Version1);
     }
 
@@ -263,15 +259,14 @@ internal sealed class ChargeVerifier(
         return authorization switch
         {
             _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Reject(
-                PaymentProblem.NotVerified("The authorization's recipient does not match the wallet address that must receive the payment.")
+                PaymentProblem.NotVerified("The authorization's recipient does not match the wallet address in the payment request.")
             ),
             _ when authorization.Value != route.Price.MicroUnits => Reject(
                 PaymentProblem.Insufficient($"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}.")
             ),
             _ when authorization.ValidAfter > maxValidAfter => Reject(
                 PaymentProblem.NotVerified(
-                    $"The authorization becomes valid too late: more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. "
-                        + $"Check the client's clock."
+                    $"The authorization becomes valid more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. Check the client's clock."
                 )
             ),
             _ when !authorization.IsSigned(target.Domain, transfer.Signature.Span) => Reject(

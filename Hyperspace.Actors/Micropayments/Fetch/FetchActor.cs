@@ -78,7 +78,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             replyTo.Tell(
                 new Refusal(
                     ErrorCodes.PaymentPending,
-                    "The actor that manages HTTP requests stopped and cannot return the response, although the HTTP request is still running. "
+                    "The actor that manages HTTP requests stopped, so it cannot return the response. The request itself is still running. "
                         + "Retry with the same idempotency key. You will not be charged twice."
                 )
             );
@@ -116,8 +116,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                     Sender.Tell(
                         new Refusal(
                             ErrorCodes.PaymentPending,
-                            $"A payment of {signed} was already sent for this request, and its outcome is unknown. The payment cannot be resent, "
-                                + $"because the maximum price is now {command.MaxPrice}. Set the maximum price to {signed} to resend the same payment."
+                            $"A payment of {signed} was already sent for this request, and its outcome is unknown. The payment cannot be resent "
+                                + $"under the current maximum price of {command.MaxPrice}. Set the maximum price to {signed} to resend the same payment."
                         )
                     );
                     break;
@@ -259,11 +259,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         _checkWaiters.Clear();
         if (result.Failure is not null)
         {
-            Log.Warning(
-                "Failed to check the status of some of the {0} payments with an unknown outcome. Reason: {1}",
-                _state.OpenCount,
-                result.Failure.Message
-            );
+            Log.Warning("Failed to check some of the {0} payments whose outcome is unknown: {1}", _state.OpenCount, result.Failure.Message);
         }
     }
 

@@ -135,9 +135,8 @@ internal sealed record FetchState
             FetchOutcome.Unknown or FetchOutcome.Paid when now < last.ExpiresAt => new FetchDecision.Resend(last),
             FetchOutcome.Unknown => Refuse(
                 ErrorCodes.PaymentPending,
-                $"The payment authorization for {last.Amount} expired at {last.ExpiresAt:O}. It is not yet known whether the server collected the "
-                    + $"payment. Until {last.OutcomeSource} confirms the outcome, the amount stays reserved in the session's budget and no new payment is "
-                    + $"signed."
+                $"The payment authorization for {last.Amount} expired at {last.ExpiresAt:O}, and it is not yet known whether the server collected "
+                    + $"the payment. Until {last.OutcomeSource} confirms the outcome, the amount stays reserved and no new payment is signed."
             ),
             FetchOutcome.Paid => Refuse(
                 ErrorCodes.AlreadyServed,

@@ -57,7 +57,7 @@ internal static class MppOffers
             && digest.Replace(":", "", StringComparison.Ordinal) != "sha-256=" + Convert.ToBase64String(SHA256.HashData(body))
         )
         {
-            throw new FormatException("The payment challenge's digest does not match the request body.");
+            throw new FormatException("The challenge's digest does not match the request body.");
         }
 
         using var request = ParseRequest(GetRequired(challenge, "request"));
@@ -77,7 +77,7 @@ internal static class MppOffers
             && !(types.ValueKind == JsonValueKind.Array && types.EnumerateArray().Any(t => t.ValueEquals("authorization")))
         )
         {
-            throw new FormatException("The server does not accept payment credentials of type 'authorization'.");
+            throw new FormatException("The server does not accept credentials of type 'authorization'.");
         }
 
         if (details.TryGetProperty("splits", out var splits) && !(splits.ValueKind == JsonValueKind.Array && splits.GetArrayLength() == 0))
@@ -155,7 +155,7 @@ internal static class MppOffers
         var header = challenge.GetValueOrDefault("header", "Authorization");
         return header.Equals("Authorization", StringComparison.OrdinalIgnoreCase) || !RequestHeaders.IsReserved(header)
             ? header
-            : throw new FormatException($"A payment credential cannot be sent in the reserved '{PaymentOffer.Truncate(header)}' header.");
+            : throw new FormatException($"A credential cannot be sent in the '{PaymentOffer.Truncate(header)}' header.");
     }
 
     private static string CreateCredential(IReadOnlyDictionary<string, string> challenge, JsonObject payload, string? source)
@@ -199,7 +199,7 @@ internal static class MppOffers
                 encoded.Length <= MaxRequestLength
                 && StrictJson.Parse(Base64Url.DecodeFromChars(encoded), Strict) is { RootElement.ValueKind: JsonValueKind.Object } request
                 ? request
-                : throw new FormatException("The challenge's 'request' parameter is not a JSON object, or is too long.");
+                : throw new FormatException("The challenge's request is not a JSON object, or is too long.");
         }
         catch (JsonException)
         {
@@ -218,7 +218,7 @@ internal static class MppOffers
     private static JsonElement GetMember(JsonElement json, string name, JsonValueKind kind) =>
         json.TryGetProperty(name, out var value) && value.ValueKind == kind
             ? value
-            : throw new FormatException($"'{name}' in the payment challenge's 'request' parameter is missing or has the wrong type.");
+            : throw new FormatException($"'{name}' in the challenge's request is missing or has the wrong type.");
 
     private static IReadOnlyList<IReadOnlyDictionary<string, string>> Parse(string header) =>
         header.Length <= MaxHeaderLength

@@ -58,7 +58,7 @@ internal static class OfferSelector
             null,
             new Refusal(
                 ErrorCodes.PaymentRequired,
-                $"The server requires payment. {details} {(isOverMaxPrice ? "Increase the maximum price to allow the payment." : "Nothing was signed.")}"
+                $"The server requires payment. {details} {(isOverMaxPrice ? "Increase the maximum price to pay." : "Nothing was signed.")}"
             )
         );
     }
@@ -126,7 +126,7 @@ internal static class OfferSelector
         }
         catch (InvalidOperationException)
         {
-            reasons.Add("The payment offer contains an invalid string, such as one with an unpaired surrogate.");
+            reasons.Add("The offer contains an invalid string, such as one with an unpaired surrogate.");
         }
     }
 }

@@ -83,7 +83,7 @@ internal static class X402Offers
     {
         if (GetRequiredString(accepted, "scheme") is var scheme && scheme != "exact")
         {
-            throw new FormatException($"Scheme '{PaymentOffer.Truncate(scheme)}' is not supported for x402.");
+            throw new FormatException($"Scheme '{PaymentOffer.Truncate(scheme)}' is not supported.");
         }
 
         var network = GetRequiredString(accepted, "network");
@@ -92,13 +92,13 @@ internal static class X402Offers
             || !ulong.TryParse(network.AsSpan(NetworkPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var chainId)
         )
         {
-            throw new FormatException($"Network '{PaymentOffer.Truncate(network)}' in the x402 offer is not an EVM chain.");
+            throw new FormatException($"Network '{PaymentOffer.Truncate(network)}' is not an EVM chain.");
         }
 
         var extra = accepted["extra"] as JsonObject;
         if (extra?["assetTransferMethod"] is { } transfer && transfer.ToString() != "eip3009")
         {
-            throw new FormatException($"Asset transfer method '{PaymentOffer.Truncate(transfer.ToString())}' in the x402 offer is not supported.");
+            throw new FormatException($"Asset transfer method '{PaymentOffer.Truncate(transfer.ToString())}' is not supported.");
         }
 
         if (accepted["maxTimeoutSeconds"] is not JsonValue timeout || !timeout.TryGetValue<int>(out var seconds) || seconds <= 0)

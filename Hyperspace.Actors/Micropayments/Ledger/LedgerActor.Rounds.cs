@@ -107,7 +107,7 @@ internal sealed partial class LedgerActor
         {
             // The next tick retries.
             _publishing = false;
-            Log.Warning("Failed to publish the net debts of settlement round {0}; will retry: {1}", RoundState.FormatName(ended.StartMs), ended.Failure);
+            Log.Warning("Failed to publish the settlements of round {0}; will retry: {1}", RoundState.FormatName(ended.StartMs), ended.Failure);
             return;
         }
 

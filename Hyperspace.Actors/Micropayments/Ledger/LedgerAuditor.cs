@@ -133,7 +133,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
             }
             else if (!left.Current.AsSpan().SequenceEqual(right.Current))
             {
-                AddDifference($"{table}: the ledger has row ({FormatRow(left.Current)}), but a replay of the journal produces ({FormatRow(right.Current)}).");
+                AddDifference($"{table}: the ledger has row ({FormatRow(left.Current)}), but the journal produces ({FormatRow(right.Current)}).");
             }
 
             (hasLeft, hasRight) = (order <= 0 ? left.MoveNext() : hasLeft, order >= 0 ? right.MoveNext() : hasRight);
@@ -254,7 +254,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
             if (balance != LedgerPage.FormatAmount(sum))
             {
                 AddDifference(
-                    $"Account {name} has a balance of {balance} in the ledger, but the payment channel's own records give {LedgerPage.FormatAmount(sum)}."
+                    $"Account {name} has a balance of {balance}, but according to the channel's own records it should be {LedgerPage.FormatAmount(sum)}."
                 );
             }
         }

@@ -132,7 +132,7 @@ internal sealed class MppSessionVerifier(
         var challenge = credential.Challenge;
         if (challenge.Intent != SessionProfile.Intent || SessionProfile.All.FirstOrDefault(p => p.Method == challenge.Method) is not { } profile)
         {
-            return (null, PaymentProblem.Unsupported("This resource requires a payment session. Pay with the evm/session or tempo/session method."));
+            return (null, PaymentProblem.Unsupported("This resource requires a payment session. Use evm/session or tempo/session."));
         }
 
         // A valid ID proves that the challenge's other parameters are unchanged since it was issued.

@@ -81,8 +81,8 @@ internal sealed class AgentCardReader(A2aHttpClients http)
                     $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
                 ),
                 { Interface: { } i } when command.Headers.Count > 0 && !IsSameServer(url, new Uri(i.Url)) => Refused(
-                    $"The agent card from {url.Authority} points to a different server, {i.Url}, which would receive the headers that you passed. "
-                        + $"If that is intended, pass the card's JSON instead of its URL, together with the headers.",
+                    $"The agent card from {url.Authority} points to a different server, {i.Url}. "
+                        + $"The headers that you passed would be sent to that server. If that is intended, pass the card's JSON together with the headers.",
                     ErrorCodes.InvalidParams
                 ),
                 var profile => new AgentCardReadResult(command, json, profile, isUntrusted, null),

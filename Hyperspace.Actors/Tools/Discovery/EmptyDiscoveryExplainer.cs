@@ -32,7 +32,7 @@ internal static class EmptyDiscoveryExplainer
             : string.Create(
                 CultureInfo.InvariantCulture,
                 $"{FormatToolCount(knownCount)} known, but none matches well enough. "
-                    + $"The closest, {nearest.Definition.Name}, has a score of {nearest.Score:0.###}, which is below minScore {command.MinScore:0.###}."
+                    + $"The closest, {nearest.Definition.Name}, has a score of {nearest.Score:0.###}, below minScore {command.MinScore:0.###}."
             );
         return hasNoPeers && matches.Count == 0 ? $"{text} {NoPeersHint}" : text;
     }

@@ -203,7 +203,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
                 new Refusal(
                     ErrorCodes.PaymentPending,
                     $"The call was interrupted, and it is unknown whether the provider accepted the payment of {price}. "
-                        + $"The amount stays reserved in the session's budget until the provider can be reached. {attempt.ToRefusal("").Message}"
+                        + $"The amount stays reserved until the provider can be reached. {attempt.ToRefusal("").Message}"
                 )
             );
             var resolved = await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false);
@@ -341,7 +341,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             {
                 Message =
                     $"{DescribeEarlierCall(earlierCall)}, but its result could not be retrieved. Retry with the same key. "
-                    + $"You will not be charged again. Reason: {failure.Message}",
+                    + $"You will not be charged again. {failure.Message}",
             }
             : AlreadyServed(earlierCall);
     }
@@ -395,7 +395,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     private static Refusal CreatePaymentRequired(Amount price) =>
         new(
             ErrorCodes.PaymentRequired,
-            $"The provider requires a payment of {price}. To see whether the payment was made, check the next entry in the session's trace."
+            $"The provider requires a payment of {price}. The next entry in the session's trace shows whether the payment was made."
         );
 
     /// <summary>Returns the price in a payment challenge, or null if the challenge is invalid.</summary>

@@ -197,7 +197,7 @@ internal sealed class RemoteToolStream(
             new Refusal(
                 ErrorCodes.PaymentPending,
                 $"The stream was interrupted after {_tokenCount} tokens, and the amount charged is unknown. "
-                    + $"The maximum cost of {Terms.MaxCost} stays reserved in the session's budget until the provider can be reached. {error?.Message}"
+                    + $"The maximum cost of {Terms.MaxCost} stays reserved until the provider can be reached. {error?.Message}"
             )
         );
         var (cost, receipt) = ((await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false)).Cost, payment.Receipts.Highest);

@@ -73,9 +73,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
                 .ConfigureAwait(false);
 
     public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        throw new InvalidOperationException(
-            "A cluster member cannot run a tool without the caller and price of the call. Use the overload that takes a PricedCall."
-        );
+        throw new InvalidOperationException("A cluster member needs the details of the call to run a tool. Use the overload that takes a PricedCall.");
 
     public async Task<ToolRunResult> RunAsync(
         ToolDefinition definition,

@@ -83,7 +83,7 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
     public LocalTool Local { get; } =
         new(
             "docs-search",
-            "Searches the documents (Markdown and text) in the folder that is configured for this tool. "
+            "Searches the documents (Markdown and text) in the folder that this machine shares with the tool. "
                 + "Finds passages that contain the query's words and returns each passage with its file and line.",
             ["docs-search", "documents", "full-text"],
             ReadsFiles: true

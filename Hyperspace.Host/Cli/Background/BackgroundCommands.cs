@@ -24,8 +24,8 @@ internal static class BackgroundCommands
                     // A follower forwards API calls to the leader, so node.stop would stop the leader.
                     var process = await File.ReadAllTextAsync(standby, cancellationToken);
                     throw new CommandException(
-                        $"The process that uses {data} is a follower in a cluster. A follower forwards commands to the leader, so this command would "
-                            + $"shut down the leader instead. To stop the follower, terminate process {process}."
+                        $"The process that uses {data} is a follower in a cluster. "
+                            + $"A follower forwards commands, so this command would shut down the leader. To stop the follower, terminate process {process}."
                     );
                 }
 

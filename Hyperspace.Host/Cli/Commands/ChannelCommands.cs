@@ -36,7 +36,7 @@ internal static class ChannelCommands
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
         var requestId = new Option<string?>("--request-id")
         {
-            Description = "An ID that makes the payment safe to retry (default: a new ID). A payment that is repeated with the same ID is charged only once.",
+            Description = "An ID that makes the payment safe to retry. A payment that is repeated with the same ID is charged only once (default: a new ID).",
         };
         return new Command("channel", "Manage payment channels.")
         {

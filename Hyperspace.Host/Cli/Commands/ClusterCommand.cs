@@ -38,7 +38,7 @@ internal static class ClusterCommand
                 {
                     throw new CommandException(
                         $"This peer's journals are still stored in {data}, so another process would start without them. "
-                            + $"To migrate the journals to a database, first start the peer here with --database and --cluster."
+                            + $"First start the peer here with --database and --cluster. That migrates the journals to the database."
                     );
                 }
 

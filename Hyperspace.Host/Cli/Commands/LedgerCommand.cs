@@ -90,7 +90,7 @@ internal static class LedgerCommand
         var round = new Option<string?>("--round") { Description = "Only show this settlement round, such as 20261123T075000Z (default: the newest rounds)." };
         return new Command(
             "settlements",
-            "Show the net debts that this peer and other peers reported for each settlement round. Also shows whether their reports agree."
+            "Show the net debts that this peer and other peers reported for each settlement round, and whether the reports agree."
         )
         {
             round,
@@ -193,9 +193,7 @@ internal static class LedgerCommand
 
     private static void PrintSettlement(JsonNode settlement)
     {
-        Console.Out.WriteLine(
-            $"Round {settlement["round"]} of {settlement["peerId"]}{(settlement["published"]!.GetValue<bool>() ? "" : ", not published yet")}"
-        );
+        Console.Out.WriteLine($"{settlement["round"]} of {settlement["peerId"]}{(settlement["published"]!.GetValue<bool>() ? "" : ", not published yet")}");
         Print.Table(settlement["lines"], ["counterparty", "currency", "net", "position"]);
     }
 

@@ -38,7 +38,7 @@ internal static class MemoryCommand
         var query = new Argument<string>("QUERY") { Description = "The search query." };
         var network = new Option<bool>("--network")
         {
-            Description = "Also search the notes that other peers share. This reveals hashes of the words in your query to those peers.",
+            Description = "Also search the notes that other peers share. Those peers see hashes of the query's words.",
         };
         var (session, tags) = (CreateSessionOption("Only search the notes of this session (default: all sessions)."), CreateTagOption());
         return new Command("recall", "Search notes, best match first.") { query, network, session, tags }.WithApiCall(
@@ -148,7 +148,7 @@ internal static class MemoryCommand
     }
 
     private static Command Status() =>
-        new Command("status", "Show how much storage notes take up on this peer, and how many peers store notes for the network.").WithApiCall(
+        new Command("status", "Show the storage that notes use on this peer, and the number of peers that store notes for the network.").WithApiCall(
             (_, client, ct) => client.CallAsync("memory.status", null, ct),
             Print.Fields
         );

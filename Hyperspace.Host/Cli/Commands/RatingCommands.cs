@@ -35,10 +35,7 @@ internal static class RatingCommands
         });
         var peer = new Option<string?>("--peer") { Description = "Rate the peer with this ID." };
         var session = new Option<string?>("--session") { Description = "Rate the peers that were paid in this session." };
-        var request = new Option<string?>("--request")
-        {
-            Description = "Rate the peer that served the paid call with this request ID. The ID is on the call's receipt.",
-        };
+        var request = new Option<string?>("--request") { Description = "The request ID on the receipt of a paid call. Rates the peer that served that call." };
         var command = new Command(
             "rate",
             "Rate a peer's service. Requires one of --peer, --session or --request. "

@@ -88,8 +88,8 @@ internal static class StartCommand
         if (options.Read(parsed).Options.Database?.Cluster is not null)
         {
             throw CommandException.Usage(
-                "--detach cannot be combined with --cluster. --detach waits until the process is ready, but a cluster process is ready only once it "
-                    + "becomes the leader, which may take days. Use a service manager instead."
+                "--detach cannot be combined with --cluster. --detach waits until the process is ready, but a follower in a cluster may wait for "
+                    + "days before it becomes the leader. Use a service manager instead."
             );
         }
 

@@ -105,7 +105,7 @@ internal static class ToolsCommand
             CreateNameArgument(),
             new Argument<string>("PRICE")
             {
-                Description = "The new price, in the same unit as the current price (per call, or per a fixed number of tokens). Use 0 to make the tool free.",
+                Description = "The new price. The unit stays the same: per call or per a fixed number of tokens. Use 0 to make the tool free.",
             }
         );
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
@@ -229,7 +229,7 @@ internal static class ToolsCommand
         };
         var limit = new Option<int>("--limit")
         {
-            Description = "The maximum number of rows to show. The largest amounts come first. With --by day, the newest days come first.",
+            Description = "The maximum number of rows. Shows the rows with the largest amounts, or the newest days with --by day.",
             DefaultValueFactory = _ => 100,
         };
         return new Command("income", "Show this peer's income, net of refunds.") { by, since, limit }.WithApiCall(

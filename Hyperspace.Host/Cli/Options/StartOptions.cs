@@ -53,7 +53,7 @@ internal sealed class StartOptions
 
     private readonly Option<bool> _noRefunds = new("--no-refunds")
     {
-        Description = "Do not refund calls in which the tool failed (default: refund such calls, up to a limit per payer).",
+        Description = "Do not refund calls whose tool failed (default: refund them, up to a limit per payer).",
     };
 
     private readonly Option<string?> _chains = new("--chains")

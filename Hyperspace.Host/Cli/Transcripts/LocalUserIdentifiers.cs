@@ -53,10 +53,7 @@ internal static partial class LocalUserIdentifiers
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Console.Error.WriteLine(
-                $"Cannot read the Git configuration {path}. The user names, email addresses and URLs in that file will not be redacted from shared "
-                    + $"data. Reason: {e.Message}"
-            );
+            Console.Error.WriteLine($"Cannot read the Git configuration {path}, so the names in it will not be redacted from shared data. Reason: {e.Message}");
             return [];
         }
     }
