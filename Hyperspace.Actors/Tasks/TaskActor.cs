@@ -232,6 +232,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             SetReceiveTimeout(IdleTimeout);
         }
 
+        if (write.Events[^1] is TaskEvents.Ended ended)
+        {
+            _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportEnded(_id, ended.Status, ended.At), Self);
+        }
+
         if (waiter is not null)
         {
             _waiters.Add(waiter);

@@ -23,6 +23,12 @@ internal static class TaskListMessages
     /// </summary>
     public sealed record Close(TaskListEvents.Closed Task);
 
+    /// <summary>
+    /// Reports a task's final status before its cost is charged, so that a caller who saw the task end also finds it ended in the list. The status is not
+    /// persisted until <see cref="Close"/>. No reply is sent.
+    /// </summary>
+    public sealed record ReportEnded(TaskId Id, WorkStatus Status, DateTimeOffset At);
+
     /// <summary>Requests the worker statistics for a task type. The reply is <see cref="Workers"/>.</summary>
     public sealed record GetWorkers(string TaskType);
 
@@ -49,6 +55,7 @@ internal sealed class TaskListActor : JournaledActor
 
     private const int SnapshotEvery = 500;
     private readonly IReadOnlyActorRegistry _registry;
+    private readonly Dictionary<TaskId, TaskListMessages.ReportEnded> _settling = [];
     private TaskListState _state = new();
 
     public TaskListActor(IReadOnlyActorRegistry registry)
@@ -65,10 +72,11 @@ internal sealed class TaskListActor : JournaledActor
                 isKnown: _state.Positions.TryGetValue(close.Task.Id, out var position) && _state.Tasks[position].EndedAt is not null
             )
         );
+        Command<TaskListMessages.ReportEnded>(ended => _settling[ended.Id] = ended);
         Command<TaskListMessages.GetWorkers>(get => Sender.Tell(new TaskListMessages.Workers(_state.GetWorkerStats(get.TaskType))));
         Command<TaskListMessages.CancelAll>(CancelAll);
         Command<TaskListMessages.ResumeAll>(_ => ResumeAll());
-        Command<TaskCommands.List>(list => Sender.Tell(new TaskList(_state.GetPage(list))));
+        Command<TaskCommands.List>(list => Sender.Tell(new TaskList([.. _state.GetPage(list).Select(WithFinalStatus)])));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -77,8 +85,16 @@ internal sealed class TaskListActor : JournaledActor
     protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "The task could not be persisted, and nothing was done. Check the disk or the database, then retry.");
 
+    private TaskEntry WithFinalStatus(TaskEntry task) =>
+        _settling.TryGetValue(task.Id, out var ended) ? task with { Status = ended.Status, EndedAt = ended.At } : task;
+
     private void PersistAndAcknowledge(ITaskListEvent evt, TaskId id, bool isKnown)
     {
+        if (evt is TaskListEvents.Closed)
+        {
+            _settling.Remove(id);
+        }
+
         if (isKnown)
         {
             Sender.Tell(new TaskListMessages.Acknowledged(id));
