@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Cluster;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -77,12 +78,14 @@ public static class ClusterMemberExtensions
         // A member signs only receipts and refunds, which never supersede each other. Only the gateway signs records that supersede earlier ones.
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>()));
         services.AddChains();
+        services.AddPeerDirectory();
         services.AddTrust();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithSessions()
                 .WithChannels(new PayerTimeouts(), (system, _) => GatewayRpcProxy.CreateClient(system))
+                .WithDirectoryCopy()
                 .WithTrustCopy()
                 .WithMemberTools()
         );

@@ -1,5 +1,6 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -49,6 +50,7 @@ public static class PeerExtensions
         }
 
         services.AddChains();
+        services.AddCircles();
         services.AddTrust();
         services.AddNetwork(
             time => new Dictionary<string, IRecordValidator> { [CapabilityRecordValidator.Namespace] = new CapabilityRecordValidator(time) },
@@ -67,6 +69,7 @@ public static class PeerExtensions
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) => builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithTransport()
+                .WithCircles()
                 .WithSessions()
                 .WithChains()
                 .WithMicropayments()

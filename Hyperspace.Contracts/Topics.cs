@@ -93,6 +93,12 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>MemoryHolder</c> payload.</summary>
     public const string MemoryHolder = "hyperspace.memory-holder";
 
+    /// <summary>The envelope type for a <c>CircleEntry</c> payload.</summary>
+    public const string CircleEntry = "hyperspace.circle-entry";
+
+    /// <summary>The envelope type for a <c>MemberProfile</c> payload.</summary>
+    public const string MemberProfile = "hyperspace.member-profile";
+
     /// <summary>The envelope type for a <c>TaskOffer</c> payload.</summary>
     public const string TaskOffer = "hyperspace.task-offer";
 }
@@ -100,6 +106,18 @@ public static class EnvelopeTypes
 /// <summary>The method names of the peer-to-peer protocol <c>/hyperspace/rpc/1.0.0</c>.</summary>
 public static class RpcMethods
 {
+    /// <summary>Redeems a ticket. Unary: <c>CircleJoinRequest</c> → <c>CircleJoinReply</c>.</summary>
+    public const string CircleJoin = "circle.join";
+
+    /// <summary>Reconciles a circle's membership log. Unary: <c>CircleLogRequest</c> → <c>CircleLogReply</c>.</summary>
+    public const string CircleLog = "circle.log";
+
+    /// <summary>Stores a circle record on a member. Unary: <c>Envelope</c> → empty, each inside a <c>CircleCiphertext</c>.</summary>
+    public const string CirclePush = "circle.push";
+
+    /// <summary>Synchronizes a circle's records. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>, each inside a <c>CircleCiphertext</c>.</summary>
+    public const string CircleSync = "circle.sync";
+
     /// <summary>Calls a tool. Server streaming: <c>ToolInvocation</c> → stream of <c>ToolInvocationFrame</c>.</summary>
     public const string ToolInvoke = "tool.invoke";
 

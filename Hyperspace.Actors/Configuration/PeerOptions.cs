@@ -46,6 +46,9 @@ public sealed record PeerOptions
     /// <summary>The Akka address of the leader process, or null if this process is the leader. Used only with <see cref="Cluster"/>.</summary>
     public string? Gateway { get; init; }
 
+    /// <summary>The name that the members of this peer's circles see. Other peers never receive it. The default is the host name.</summary>
+    public string DisplayName { get; init; } = Environment.MachineName;
+
     /// <summary>The multiaddrs to listen on.</summary>
     public IReadOnlyList<Multiaddr> Listen { get; init; } = [Multiaddr.Parse("/ip4/127.0.0.1/tcp/0")];
 

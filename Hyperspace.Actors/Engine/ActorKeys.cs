@@ -64,6 +64,9 @@ public static class ActorKeys
     /// <summary>The actor that manages the local agents that serve tasks (<c>WorkerCommands</c>).</summary>
     public sealed class Workers;
 
+    /// <summary>The actor that manages circles and trust settings (<c>CircleCommands</c>).</summary>
+    public sealed class Circles;
+
     /// <summary>The reputation of peers (<c>ReputationCommands</c>).</summary>
     public sealed class Reputation;
 

@@ -53,22 +53,23 @@ internal static class Supervision
     /// <param name="probe">A message that the actor replies to after recovery.</param>
     /// <param name="consequence">A clause that describes the peer's behavior until the actor has recovered. It is logged if recovery times out.</param>
     public static AkkaConfigurationBuilder WaitForRecovery<TKey>(this AkkaConfigurationBuilder builder, object probe, string consequence) =>
-        builder.AddStartup(
-            async (system, registry) =>
-            {
-                try
-                {
-                    await registry.Get<TKey>().Ask<object>(probe, RecoveryTimeout).ConfigureAwait(false);
-                }
-                catch (AskTimeoutException)
-                {
-                    system.Log.Warning(
-                        "Recovery of {0} from its journal did not complete within {1} s. Until the recovery completes, {2}.",
-                        typeof(TKey).Name,
-                        RecoveryTimeout.TotalSeconds,
-                        consequence
-                    );
-                }
-            }
-        );
+        builder.AddStartup((system, registry) => WaitForRecoveryAsync<TKey>(system, registry, probe, consequence));
+
+    /// <summary>Waits until an actor has recovered, like <see cref="WaitForRecovery{TKey}"/>, for use before later actors are registered.</summary>
+    public static async Task WaitForRecoveryAsync<TKey>(ActorSystem system, IActorRegistry registry, object probe, string consequence)
+    {
+        try
+        {
+            await registry.Get<TKey>().Ask<object>(probe, RecoveryTimeout).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            system.Log.Warning(
+                "Recovery of {0} from its journal did not complete within {1} s. Until the recovery completes, {2}.",
+                typeof(TKey).Name,
+                RecoveryTimeout.TotalSeconds,
+                consequence
+            );
+        }
+    }
 }

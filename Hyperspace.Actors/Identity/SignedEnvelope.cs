@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
@@ -24,6 +25,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     public static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(5);
 
     private const uint Version = 1;
+    private const int MaxSlotLength = 256;
 
     // The end of the year 9999, the latest representable date.
     private const ulong MaxWallMs = 253_402_300_799_999;
@@ -32,10 +34,28 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     private static readonly MessageParser<Envelope> Parser = Envelope.Parser.WithDiscardUnknownFields(true);
     private static readonly byte[] Domain = Encoding.ASCII.GetBytes("hyperspace-envelope:1");
 
-    /// <summary>Signs <paramref name="payload"/> and wraps it in an envelope.</summary>
-    /// <exception cref="ArgumentException">The envelope would exceed <see cref="MaxBytes"/>.</exception>
-    public static SignedEnvelope Seal(KeyPair author, string type, ReadOnlyMemory<byte> payload, HybridTime time, TimeSpan? lifetime = null)
+    /// <summary>The peers that may receive the record. The audience is signed, and <see cref="Open"/> accepts only public records.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
+
+    /// <summary>In a circle, a record replaces the author's older record with the same slot. A record with an empty slot replaces nothing.</summary>
+    public string Slot { get; init; } = "";
+
+    /// <summary>The expiry time in Unix milliseconds, or 0 if the record does not expire.</summary>
+    public ulong ExpiresMs { get; init; }
+
+    /// <summary>Signs <paramref name="payload"/> and wraps it in an envelope. The default audience is the public.</summary>
+    /// <exception cref="ArgumentException">The envelope would exceed <see cref="MaxBytes"/>, or the slot exceeds 256 characters.</exception>
+    public static SignedEnvelope Seal(
+        KeyPair author,
+        string type,
+        ReadOnlyMemory<byte> payload,
+        HybridTime time,
+        TimeSpan? lifetime = null,
+        Audience? audience = null,
+        string slot = ""
+    )
     {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(slot.Length, MaxSlotLength);
         var envelope = new Envelope
         {
             Version = Version,
@@ -45,20 +65,30 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
             WallMs = time.WallMs,
             Counter = time.Counter,
             ExpiresMs = lifetime is { } life ? time.WallMs + (ulong)life.TotalMilliseconds : 0,
+            Audience = audience?.Value ?? "",
+            Slot = slot,
         };
         var signed = GetSignedBytes(envelope);
         envelope.Signature = ByteString.CopyFrom(author.Sign(signed));
         var bytes = envelope.ToByteArray();
         return bytes.Length <= MaxBytes
-            ? new SignedEnvelope(ComputeId(signed), type, author.PeerId, time, payload, bytes)
+            ? Create(ComputeId(signed), author.PeerId, envelope, bytes)
             : throw new ArgumentException($"The envelope is {bytes.Length} bytes; the maximum is {MaxBytes}.", nameof(payload));
     }
 
     /// <summary>
     /// Parses and verifies an untrusted envelope. Returns null and a reason if the envelope is malformed, oversized, expired or dated too far in the future. An
-    /// unsupported version or an invalid signature is rejected in the same way.
+    /// unsupported version, an invalid signature or an audience other than the public is rejected in the same way. Gossip validators use this method, so a
+    /// private or circle record cannot be published on a public topic by mistake.
     /// </summary>
-    public static SignedEnvelope? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason)
+    public static SignedEnvelope? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason) =>
+        RequirePublic(OpenAnyAudience(bytes, now, out reason), ref reason);
+
+    /// <summary>Verifies an envelope like <see cref="Open"/>, but accepts any audience. The caller must check <see cref="Audience"/>.</summary>
+    /// <param name="bytes">The serialized envelope.</param>
+    /// <param name="now">The current time, or null to use the signing time.</param>
+    /// <param name="reason">The reason for the rejection, or an empty string.</param>
+    public static SignedEnvelope? OpenAnyAudience(ReadOnlyMemory<byte> bytes, DateTimeOffset? now, out string reason)
     {
         if (bytes.Length is 0 or > MaxBytes)
         {
@@ -79,47 +109,29 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
             return null;
         }
 
-        var nowMs = (ulong)now.ToUnixTimeMilliseconds();
+        var nowMs = (ulong?)now?.ToUnixTimeMilliseconds() ?? envelope.WallMs;
         var signed = GetSignedBytes(envelope);
         reason = envelope switch
         {
             { Version: not Version } => $"envelope version {envelope.Version} is not supported",
             { Type.Length: 0 or > 128 } => "the envelope type must be 1 to 128 characters long",
+            { Slot.Length: > MaxSlotLength } => $"the envelope's slot exceeds {MaxSlotLength} characters",
+            { WallMs: > MaxWallMs } when now is null => "the envelope's timestamp is out of range",
+            _ when Audience.FromWire(envelope.Audience) is null => "the envelope's audience is invalid",
             _ when envelope.WallMs > nowMs + (ulong)MaxClockSkew.TotalMilliseconds => "the envelope's timestamp is in the future",
             _ when envelope.ExpiresMs != 0 && envelope.ExpiresMs < nowMs => "the envelope has expired",
             _ when !author.Verify(signed, envelope.Signature.Span) => "the signature does not match the author",
             _ => "",
         };
-        return reason.Length > 0
-            ? null
-            : new SignedEnvelope(
-                ComputeId(signed),
-                envelope.Type,
-                author.PeerId,
-                new HybridTime(envelope.WallMs, envelope.Counter),
-                envelope.Payload.Memory,
-                envelope.ToByteArray()
-            );
+        return reason.Length > 0 ? null : Create(ComputeId(signed), author.PeerId, envelope, envelope.ToByteArray());
     }
 
     /// <summary>
     /// Verifies an envelope like <see cref="Open"/>, but uses the signing time in place of the current time. Use this method for records that never expire or
     /// whose age is checked separately.
     /// </summary>
-    public static SignedEnvelope? OpenAsSigned(ReadOnlyMemory<byte> bytes, out string reason)
-    {
-        try
-        {
-            var wallMs = Envelope.Parser.ParseFrom(bytes.Span).WallMs;
-            reason = "the envelope's timestamp is out of range";
-            return wallMs > MaxWallMs ? null : Open(bytes, DateTimeOffset.FromUnixTimeMilliseconds((long)wallMs), out reason);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            reason = "the envelope is malformed: " + e.Message;
-            return null;
-        }
-    }
+    public static SignedEnvelope? OpenAsSigned(ReadOnlyMemory<byte> bytes, out string reason) =>
+        RequirePublic(OpenAnyAudience(bytes, null, out reason), ref reason);
 
     /// <summary>
     /// Parses an envelope that was verified before it was stored. Returns null if its hash does not match the expected ID. The signature is not checked again.
@@ -130,16 +142,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         try
         {
             var envelope = Parser.ParseFrom(bytes.Span);
-            return ComputeId(GetSignedBytes(envelope)) == id
-                ? new SignedEnvelope(
-                    id,
-                    envelope.Type,
-                    PublicKey.FromProtobuf(envelope.Author.Span).PeerId,
-                    new HybridTime(envelope.WallMs, envelope.Counter),
-                    envelope.Payload.Memory,
-                    bytes
-                )
-                : null;
+            return ComputeId(GetSignedBytes(envelope)) == id ? Create(id, PublicKey.FromProtobuf(envelope.Author.Span).PeerId, envelope, bytes) : null;
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException)
         {
@@ -161,7 +164,34 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         SignedBytes.Append(writer, envelope.WallMs);
         SignedBytes.Append(writer, envelope.Counter);
         SignedBytes.Append(writer, envelope.ExpiresMs);
+
+        // Omitted when empty, so that envelopes from before these fields keep their IDs and signatures.
+        if (envelope.Audience.Length + envelope.Slot.Length > 0)
+        {
+            SignedBytes.Append(writer, Encoding.UTF8.GetBytes(envelope.Audience));
+            SignedBytes.Append(writer, Encoding.UTF8.GetBytes(envelope.Slot));
+        }
+
         return writer.WrittenSpan.ToArray();
+    }
+
+    private static SignedEnvelope Create(string id, PeerId author, Envelope envelope, ReadOnlyMemory<byte> bytes) =>
+        new(id, envelope.Type, author, new HybridTime(envelope.WallMs, envelope.Counter), envelope.Payload.Memory, bytes)
+        {
+            Audience = Audience.FromWire(envelope.Audience) ?? Audience.Private,
+            Slot = envelope.Slot,
+            ExpiresMs = envelope.ExpiresMs,
+        };
+
+    private static SignedEnvelope? RequirePublic(SignedEnvelope? envelope, ref string reason)
+    {
+        if (envelope is { Audience.IsPublic: false })
+        {
+            reason = "the envelope is not public";
+            return null;
+        }
+
+        return envelope;
     }
 
     private static string ComputeId(byte[] signed) => Convert.ToHexStringLower(SHA256.HashData(signed));

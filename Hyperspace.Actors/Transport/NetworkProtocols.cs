@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Kademlia;
@@ -23,9 +24,13 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
 {
     /// <summary>
     /// The validators for DHT records (keyed by namespace) and gossip messages (keyed by topic prefix). Every peer in the network must apply the same
-    /// validators.
+    /// validators. Gossip from a blocked author is ignored.
     /// </summary>
-    public sealed record Validators(IReadOnlyDictionary<string, IRecordValidator> Records, IReadOnlyDictionary<string, TopicValidator> Topics);
+    public sealed record Validators(
+        IReadOnlyDictionary<string, IRecordValidator> Records,
+        IReadOnlyDictionary<string, TopicValidator> Topics,
+        Func<PeerId, bool> IsBlocked
+    );
 
     // Trace only tool calls. Synchronization traffic would flood the trace collector.
     private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
@@ -51,7 +56,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         );
         foreach (var (prefix, validator) in validators.Topics)
         {
-            pubSub.RegisterValidator(prefix, validator);
+            pubSub.RegisterValidator(prefix, message => validators.IsBlocked(message.Author) ? Validation.Ignore : validator(message));
         }
 
         var kademlia = new KademliaOptions

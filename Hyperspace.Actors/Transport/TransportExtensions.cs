@@ -1,10 +1,12 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Telemetry;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.ContentRouting;
@@ -39,6 +41,7 @@ public static class TransportExtensions
                 new SwitchOptions
                 {
                     KeyPair = s.GetRequiredService<PeerIdentity>().Keys,
+                    IsBlocked = CreateBlockCheck(s),
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
                     AgentVersion = s.GetRequiredService<PeerOptions>().AgentVersion,
                     OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId },
@@ -55,7 +58,7 @@ public static class TransportExtensions
                 s.GetRequiredService<Libp2pSwitch>(),
                 s.GetRequiredService<PeerOptions>(),
                 s.GetRequiredService<PeerIdentity>(),
-                new NetworkProtocols.Validators(records(time), topics(time)),
+                new NetworkProtocols.Validators(records(time), topics(time), CreateBlockCheck(s)),
                 time,
                 s.GetRequiredService<ILoggerFactory>()
             );
@@ -104,4 +107,7 @@ public static class TransportExtensions
                 system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options.Bootstrap, file, loggers)), "bootstrap");
             }
         );
+
+    private static Func<PeerId, bool> CreateBlockCheck(IServiceProvider services) =>
+        services.GetService<IPeerDirectory>() is { } directory ? peer => directory.GetRelation(peer.ToString()) == PeerRelation.Blocked : _ => false;
 }

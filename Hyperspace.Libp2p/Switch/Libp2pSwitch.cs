@@ -248,6 +248,12 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// <summary>Adds an upgraded connection to the connection table and starts it.</summary>
     private PeerConnection AddConnection(UpgradedConnection upgraded)
     {
+        if (_options.IsBlocked?.Invoke(upgraded.RemotePeer) == true)
+        {
+            Dialer.Discard(upgraded);
+            throw new IOException($"The connection with {upgraded.RemotePeer} was rejected because that peer is blocked.");
+        }
+
         var connection = new PeerConnection(upgraded, MuxerOptions, _options, _logger, OnInboundStream, c => StartLivenessCheck(c.RemotePeer));
         if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.From(upgraded.RemoteAddress)))
         {

@@ -12,6 +12,9 @@ public sealed record SwitchOptions
     /// <summary>This peer's identity key pair. The switch does not dispose it.</summary>
     public required KeyPair KeyPair { get; init; }
 
+    /// <summary>Returns whether to reject inbound and outbound connections with an authenticated peer (go-libp2p: ConnectionGater). Must be thread-safe.</summary>
+    public Func<PeerId, bool>? IsBlocked { get; init; }
+
     /// <summary>
     /// The addresses to listen on: <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>, followed by <c>/ws</c> for WebSocket (browsers). Port 0 selects a free port. If
     /// empty, the switch only dials.

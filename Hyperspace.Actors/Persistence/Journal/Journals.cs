@@ -74,4 +74,7 @@ public static class SerializerIds
 
     /// <summary>The serializer for task events.</summary>
     public const int Tasks = 5011;
+
+    /// <summary>The serializer for circle events.</summary>
+    public const int Circles = 5012;
 }

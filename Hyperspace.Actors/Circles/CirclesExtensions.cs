@@ -1,0 +1,106 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Circles.Records;
+using Hyperspace.Actors.Circles.Sync;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Actors.Circles;
+
+/// <summary>Extension methods that add circles and trust settings to a peer.</summary>
+public static class CirclesExtensions
+{
+    private const string ReadCopyName = "directory";
+    private static readonly TimeSpan ReadCopyInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Registers <see cref="IPeerDirectory"/>. Every process of a peer needs this service.</summary>
+    public static IServiceCollection AddPeerDirectory(this IServiceCollection services) =>
+        services
+            .AddSingleton(s => new PeerDirectory(s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<PeerOptions>().DisplayName))
+            .AddSingleton<IPeerDirectory>(s => s.GetRequiredService<PeerDirectory>());
+
+    /// <summary>Registers <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/> and the other services that the leader process needs for circles.</summary>
+    public static IServiceCollection AddCircles(this IServiceCollection services) =>
+        services
+            .AddPeerDirectory()
+            .AddSingleton(s => new CurrentCircles(s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<PeerDirectory>()))
+            .AddSingleton(s => new CircleRecordStore(Path.Combine(s.GetRequiredService<PeerOptions>().DataDirectory, CircleRecordStore.FileName)))
+            .AddSingleton<MembershipRpc>()
+            .AddSingleton<CircleRecords>()
+            .AddSingleton<ICircleRecords>(s => s.GetRequiredService<CircleRecords>())
+            .AddSingleton(s => ActivatorUtilities.CreateInstance<CircleServices>(s, Random.Shared));
+
+    /// <summary>
+    /// Registers the circles actor under <see cref="ActorKeys.Circles"/>, and waits until it has recovered. Call this method before registering the features
+    /// that read <see cref="IPeerDirectory"/>. Requires <see cref="AddCircles"/>.
+    /// </summary>
+    public static AkkaConfigurationBuilder WithCircles(this AkkaConfigurationBuilder builder) =>
+        builder
+            .WithJournalFormat("hyperspace-circles", SerializerIds.Circles, CirclesJournal.Format)
+            .WithActors(
+                async (system, registry, resolver) =>
+                {
+                    var (services, directory) = (resolver.GetService<CircleServices>(), resolver.GetService<PeerDirectory>());
+                    if (PeerCluster.For(system) is not null)
+                    {
+                        var write = ReadCopies.CreatePublisher(system, ReadCopyName, ReadCopyInterval);
+                        directory.Changed += () => write(() => directory.Copy);
+                    }
+
+                    var props = Supervision.RestartAfterStop(ActorProps.Create(() => new CirclesActor(services)), "log", CirclesActor.JournalFailed);
+                    registry.Register<ActorKeys.Circles>(system.ActorOf(props, "circles"));
+                    await Supervision
+                        .WaitForRecoveryAsync<ActorKeys.Circles>(system, registry, new CircleCommands.List(), "every peer is a stranger")
+                        .ConfigureAwait(false);
+
+                    services.Records.Subscribe(null, [EnvelopeTypes.MemberProfile], (profiles, _) => UpdateProfiles(services.Circles, profiles));
+                    services.Membership.Serve();
+                    services.Records.Serve();
+                    system.ActorOf(ActorProps.Create(() => new CircleSyncActor(services)), "circle-sync");
+                    CoordinatedShutdown
+                        .Get(system)
+                        .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-circle-feeds", () =>
+                        {
+                            services.Records.StopConsumers();
+                            return Task.FromResult(Akka.Done.Instance);
+                        });
+                }
+            );
+
+    /// <summary>Keeps a cluster member's <see cref="IPeerDirectory"/> up to date with the leader's. Requires <see cref="AddPeerDirectory"/>.</summary>
+    internal static AkkaConfigurationBuilder WithDirectoryCopy(this AkkaConfigurationBuilder builder) =>
+        builder.WithActors((system, _, resolver) => ReadCopies.Subscribe<DirectoryCopy>(system, ReadCopyName, resolver.GetService<PeerDirectory>().Update));
+
+    private static Task UpdateProfiles(CurrentCircles circles, IReadOnlyList<SignedEnvelope> records)
+    {
+        foreach (var record in records)
+        {
+            circles.Update(record.Audience.CircleId!, record.Author.ToString(), ParseProfile(record));
+        }
+
+        return Task.CompletedTask;
+    }
+
+    // A malformed profile leaves its author without a name, and must not stall the delivery of other profiles.
+    private static MemberProfile ParseProfile(SignedEnvelope record)
+    {
+        try
+        {
+            return MemberProfiles.Clean(MemberProfile.Parser.ParseFrom(record.Payload.Span));
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return new MemberProfile();
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Circles.Journal;
+using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Circles;
+
+/// <summary>Maps <see cref="CircleEvents"/> to their journal format.</summary>
+internal static class CirclesJournal
+{
+    /// <summary>The journal format.</summary>
+    public static JournalFormat Format { get; } =
+        new JournalFormat()
+            .Map<CircleEvents.Joined, LogEntries>("circle-joined:1", e => ToMessage(e.LocalName, e.Entries), m => new(m.Circle, ToEntries(m)))
+            .Map<CircleEvents.LogExtended, LogEntries>("circle-log-extended:1", e => ToMessage(e.CircleId, e.Entries), m => new(m.Circle, ToEntries(m)))
+            .Map<CircleEvents.Left, Setting>("circle-left:1", e => ToMessage(e.CircleId), m => new(m.Key))
+            .Map<CircleEvents.Forgotten, Setting>("circle-forgotten:1", e => ToMessage(e.CircleId), m => new(m.Key))
+            .Map<CircleEvents.TicketIssued, IssuedTicket>(
+                "ticket-issued:1",
+                e => new IssuedTicket
+                {
+                    TicketId = e.TicketId,
+                    CircleId = e.CircleId,
+                    At = e.At.ToUnixTimeMilliseconds(),
+                    ExpiresAt = e.ExpiresAt.ToUnixTimeMilliseconds(),
+                    IsReusable = e.IsReusable,
+                    RemovalCount = e.RemovalCount,
+                },
+                m => new(m.TicketId, m.CircleId, ToTime(m.At), ToTime(m.ExpiresAt), m.IsReusable, m.RemovalCount)
+            )
+            .Map<CircleEvents.TicketUsed, Setting>("ticket-used:1", e => ToMessage(e.TicketId), m => new(m.Key))
+            .Map<CircleEvents.DefaultSet, Setting>("default-set:1", e => ToMessage(e.Folder, e.Audience.Value), m => new(m.Key, new Audience(m.Value)))
+            .Map<CircleEvents.ResultSharingSet, Setting>(
+                "result-sharing-set:1",
+                e => ToMessage(e.CircleId, e.SharesResults ? "on" : "off"),
+                m => new(m.Key, m.Value == "on")
+            )
+            .Map<CircleEvents.RelationSet, Setting>(
+                "relation-set:1",
+                e => ToMessage(e.PeerId, e.Relation.ToString()),
+                m => new(m.Key, Enum.Parse<PeerRelation>(m.Value))
+            );
+
+    private static Setting ToMessage(string key, string value = "") => new() { Key = key, Value = value };
+
+    private static LogEntries ToMessage(string circle, IReadOnlyList<SignedEnvelope> entries) =>
+        new() { Circle = circle, Entries = { entries.Select(entry => ByteString.CopyFrom(entry.Bytes.Span)) } };
+
+    private static List<SignedEnvelope> ToEntries(LogEntries message) =>
+        [
+            .. message.Entries.Select(bytes =>
+                SignedEnvelope.OpenAnyAudience(bytes.Memory, null, out var reason) ?? throw new InvalidDataException($"Corrupt circle log entry: {reason}.")
+            ),
+        ];
+
+    private static DateTimeOffset ToTime(long unixMs) => DateTimeOffset.FromUnixTimeMilliseconds(unixMs);
+}

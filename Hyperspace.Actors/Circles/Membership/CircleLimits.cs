@@ -1,0 +1,35 @@
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>The limits of circles.</summary>
+internal static class CircleLimits
+{
+    /// <summary>The maximum number of circles per peer.</summary>
+    public const int MaxCircles = 32;
+
+    /// <summary>The number of members at which an admin stops admitting peers.</summary>
+    public const int MaxMembers = 128;
+
+    /// <summary>The maximum number of entries in a membership log. The second half is reserved for removals by admins.</summary>
+    public const int MaxLogEntries = 2048;
+
+    /// <summary>The maximum size of a log entry, in bytes.</summary>
+    public const int MaxEntryBytes = 1920;
+
+    /// <summary>The maximum number of unexpired tickets per peer.</summary>
+    public const int MaxTickets = 1024;
+
+    /// <summary>The maximum number of trusted and blocked peers. The same limit applies separately to folder settings.</summary>
+    public const int MaxSettings = 4096;
+
+    /// <summary>The maximum length of a display name, in characters.</summary>
+    public const int MaxDisplayNameLength = 64;
+
+    /// <summary>The maximum total size of the addresses in a ticket or a member's profile, in bytes.</summary>
+    public const int MaxAddressBytes = 512;
+
+    /// <summary>The maximum total size of a circle's records, in bytes. Above it, the author with the most data loses the oldest records.</summary>
+    public const long MaxRecordBytes = 512L * 1024 * 1024;
+
+    /// <summary>The maximum number of records per circle.</summary>
+    public const int MaxRecords = 200_000;
+}

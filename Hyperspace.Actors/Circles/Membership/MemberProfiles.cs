@@ -1,0 +1,41 @@
+using Google.Protobuf;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Multiformats;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>Creates and reads the display names and addresses of members.</summary>
+internal static class MemberProfiles
+{
+    /// <summary>Creates a profile within the size limits. Addresses that do not fit are omitted.</summary>
+    public static MemberProfile Create(string displayName, IEnumerable<Multiaddr> addresses)
+    {
+        var profile = new MemberProfile { DisplayName = CleanName(displayName) };
+        var total = 0;
+        profile.Addresses.AddRange(
+            addresses.TakeWhile(address => (total += address.Bytes.Length + 2) <= CircleLimits.MaxAddressBytes).Select(a => ByteString.CopyFrom(a.Bytes.Span))
+        );
+        return profile;
+    }
+
+    /// <summary>Returns a copy of an untrusted profile that is within the limits and safe to print.</summary>
+    public static MemberProfile Clean(MemberProfile? profile) => Create(profile?.DisplayName ?? "", ParseAddresses(profile?.Addresses ?? []));
+
+    /// <summary>Parses binary multiaddrs, skipping those that this version does not support.</summary>
+    public static IEnumerable<Multiaddr> ParseAddresses(IEnumerable<ByteString> addresses) => addresses.Select(ParseAddress).OfType<Multiaddr>();
+
+    private static Multiaddr? ParseAddress(ByteString bytes)
+    {
+        try
+        {
+            return Multiaddr.FromBytes(bytes.Span);
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static string CleanName(string name) =>
+        string.Concat(name.Where(c => char.IsLetterOrDigit(c) || c is ' ' or '-' or '_' or '.' or '\'' or '@').Take(CircleLimits.MaxDisplayNameLength)).Trim();
+}

@@ -1,0 +1,264 @@
+using System.Collections;
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using static Hyperspace.Contracts.Wire.CircleEntry;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>A member of a circle, with the profile that it had when it joined.</summary>
+internal sealed record CircleMember(string PeerId, bool IsAdmin, MemberProfile Profile);
+
+/// <summary>
+/// A circle's membership log: a hash graph of signed entries. The members and the key depend only on the set of entries, not on their order of arrival. A
+/// removal wins every conflict (docs/protocol.md, "Circles"). This type is immutable and does no I/O.
+/// </summary>
+internal sealed class MembershipLog
+{
+    /// <summary>The size of a circle key, in bytes.</summary>
+    public const int KeyBytes = 32;
+
+    // Bounds the size of an entry. The next entry merges any further heads.
+    private const int MaxParents = 24;
+
+    // In causal order: every entry comes after its parents.
+    private readonly ImmutableList<Node> _nodes;
+    private readonly ImmutableDictionary<string, Node> _byId;
+    private readonly ImmutableSortedSet<string> _heads;
+
+    private MembershipLog(ImmutableList<Node> nodes, ImmutableDictionary<string, Node> byId, ImmutableSortedSet<string> heads) =>
+        (_nodes, _byId, _heads) = (nodes, byId, heads);
+
+    /// <summary>The circle's ID, which is the envelope ID of its first entry.</summary>
+    public string Id => _nodes[0].Envelope.Id;
+
+    /// <summary>The name that the creator chose.</summary>
+    public string Name => _nodes[0].Entry.Create.Name;
+
+    /// <summary>All entries, parents first.</summary>
+    public IEnumerable<SignedEnvelope> Entries => _nodes.Select(node => node.Envelope);
+
+    /// <summary>The number of entries.</summary>
+    public int Count => _nodes.Count;
+
+    /// <summary>The current members, in the order in which this log received their admissions.</summary>
+    public IReadOnlyList<CircleMember> Members => Current.Members;
+
+    /// <summary>The current key, or null if a member must rotate the key because no key was created after all removals.</summary>
+    public byte[]? Key => Current.Key;
+
+    /// <summary>The number of members that were removed by another peer.</summary>
+    public int RemovalCount => _nodes.Count(node => node.IsRemoval && node.Subject != node.Author);
+
+    /// <summary>A hash that is equal for two logs only if they have the same entries.</summary>
+    public byte[] Digest => field ??= SHA256.HashData(Convert.FromHexString(string.Concat(_heads)));
+
+    private View Current => field ??= new View([.. _nodes]);
+
+    /// <summary>Starts a log from its first entry. Returns null if the entry does not create a circle.</summary>
+    public static MembershipLog? Start(SignedEnvelope first)
+    {
+        if (Parse(first) is not { ActionCase: ActionOneofCase.Create, Parents.Count: 0, Create.Key.Length: KeyBytes } entry)
+        {
+            return null;
+        }
+
+        var node = new Node(first, entry, 0, new BitArray(0));
+        return new MembershipLog(
+            [node],
+            ImmutableDictionary<string, Node>.Empty.Add(first.Id, node),
+            ImmutableSortedSet.Create(StringComparer.Ordinal, first.Id)
+        );
+    }
+
+    /// <summary>Returns whether the log contains an entry.</summary>
+    public bool Contains(string entryId) => _byId.ContainsKey(entryId);
+
+    /// <summary>Returns a current member, or null if the peer is not a member.</summary>
+    public CircleMember? FindMember(string peerId) => Current.FindMember(peerId);
+
+    /// <summary>Returns whether a peer is or was a member.</summary>
+    public bool HasAdmitted(string peerId) => Current.HasAdmitted(peerId);
+
+    /// <summary>Makes an unsigned entry a successor of the log's latest entries.</summary>
+    public CircleEntry WithParents(CircleEntry entry)
+    {
+        // Removals first, because a new key is valid only if it follows all of them.
+        var heads = _heads.OrderByDescending(id => _nodes.Count(node => node.IsRemoval && (node == _byId[id] || _byId[id].Follows(node))));
+        entry.Parents.AddRange(heads.Take(MaxParents).Select(id => ByteString.CopyFrom(Convert.FromHexString(id))));
+        return entry;
+    }
+
+    /// <summary>Adds the entries that are new and valid. Parents must come before their children.</summary>
+    public MembershipLog Merge(IEnumerable<SignedEnvelope> entries) => entries.Aggregate(this, (log, entry) => log.Append(entry));
+
+    /// <summary>Returns the entries that a peer may read. A former member may read the history up to its removal, which contains no later key.</summary>
+    public IEnumerable<SignedEnvelope> GetEntriesFor(string peerId) =>
+        FindMember(peerId) is not null ? Entries
+        : Current.FindRemovalOf(peerId) is { } removal ? _nodes.Where(node => node == removal || removal.Follows(node)).Select(node => node.Envelope)
+        : [];
+
+    private MembershipLog Append(SignedEnvelope envelope)
+    {
+        if (Contains(envelope.Id) || Count >= CircleLimits.MaxLogEntries || Parse(envelope) is not { Parents.Count: > 0 } entry)
+        {
+            return this;
+        }
+
+        var parentIds = entry.Parents.Select(id => Convert.ToHexStringLower(id.Span)).ToList();
+        if (!parentIds.TrueForAll(Contains))
+        {
+            return this;
+        }
+
+        var ancestors = new BitArray(Count);
+        foreach (var parent in parentIds.Select(id => _byId[id]))
+        {
+            ancestors.Or(new BitArray(parent.Ancestors) { Length = Count }).Set(parent.Index, true);
+        }
+
+        // An entry is judged by its ancestors only, so every peer reaches the same verdict.
+        var node = new Node(envelope, entry, Count, ancestors);
+        var past = ancestors.HasAllSet() ? Current : new View([.. _nodes.Where(node.Follows)]);
+        return IsAuthorized(node, past) ? new MembershipLog(_nodes.Add(node), _byId.Add(envelope.Id, node), _heads.Except(parentIds).Add(envelope.Id)) : this;
+    }
+
+    private bool IsAuthorized(Node node, View past)
+    {
+        if (past.FindMember(node.Author) is not { } author)
+        {
+            return false;
+        }
+
+        // A full log must not prevent an admin from removing the member that filled it.
+        var hasCapacity = Count < CircleLimits.MaxLogEntries / 2;
+        return node.Entry.ActionCase switch
+        {
+            ActionOneofCase.Admit => hasCapacity && author.IsAdmin && Libp2p.PeerId.TryParse(node.Subject, out var peer) && peer.ToString() == node.Subject,
+            ActionOneofCase.Promote => hasCapacity && author.IsAdmin && past.FindMember(node.Subject) is not null,
+            ActionOneofCase.Remove => (author.IsAdmin || (hasCapacity && node.Subject == node.Author)) && past.FindMember(node.Subject) is not null,
+            ActionOneofCase.Rotate => (hasCapacity || author.IsAdmin) && node.Entry.Rotate.Length == KeyBytes && past.Key is null,
+            _ => false,
+        };
+    }
+
+    private static CircleEntry? Parse(SignedEnvelope envelope)
+    {
+        try
+        {
+            return envelope is { Type: EnvelopeTypes.CircleEntry, Bytes.Length: <= CircleLimits.MaxEntryBytes }
+                ? Parser.ParseFrom(envelope.Payload.Span)
+                : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    private sealed class Node(SignedEnvelope envelope, CircleEntry entry, int index, BitArray ancestors)
+    {
+        public SignedEnvelope Envelope => envelope;
+
+        public CircleEntry Entry => entry;
+
+        public int Index => index;
+
+        // One bit for each earlier index. Never modified after construction.
+        public BitArray Ancestors => ancestors;
+
+        public string Author => envelope.Author.ToString();
+
+        public string Subject =>
+            entry.ActionCase switch
+            {
+                ActionOneofCase.Admit => entry.Admit.PeerId,
+                ActionOneofCase.Promote => entry.Promote,
+                ActionOneofCase.Remove => entry.Remove,
+                _ => Author,
+            };
+
+        public bool IsRemoval => entry.ActionCase == ActionOneofCase.Remove;
+
+        public bool GrantsMembership => entry.ActionCase is ActionOneofCase.Create or ActionOneofCase.Admit;
+
+        public bool GrantsAdmin => entry.ActionCase is ActionOneofCase.Create or ActionOneofCase.Promote;
+
+        public bool Follows(Node other) => other.Index < ancestors.Length && ancestors[other.Index];
+    }
+
+    /// <summary>The members and the key that result from a causally closed set of entries.</summary>
+    private sealed class View
+    {
+        private readonly Node[] _nodes;
+        private readonly ILookup<string, Node> _removals;
+        private readonly ILookup<string, Node> _grants;
+
+        // Grants that are void because their author was removed concurrently, with the removal that caused it.
+        private readonly Dictionary<Node, Node> _voided = [];
+        private readonly Dictionary<string, CircleMember> _members;
+
+        public View(Node[] nodes)
+        {
+            _nodes = nodes;
+            _removals = nodes.Where(node => node.IsRemoval).ToLookup(node => node.Subject);
+            _grants = nodes.Where(node => node.GrantsMembership || node.GrantsAdmin).ToLookup(node => node.Subject);
+            foreach (var grant in nodes.Skip(1).Where(node => node.GrantsMembership || node.GrantsAdmin))
+            {
+                if (FindVoidingRemoval(grant) is { } removal)
+                {
+                    _voided.Add(grant, removal);
+                }
+            }
+
+            Members =
+            [
+                .. from grants in _grants
+                let active = grants.Where(grant => !_voided.ContainsKey(grant) && _removals[grants.Key].All(grant.Follows)).ToList()
+                let admission = active.Where(grant => grant.GrantsMembership).MinBy(grant => grant.Envelope.Id, StringComparer.Ordinal)
+                where admission is not null
+                let profile = admission.Entry.Admit?.Profile ?? admission.Entry.Create?.Profile ?? new MemberProfile()
+                select new CircleMember(grants.Key, active.Exists(grant => grant.GrantsAdmin), profile),
+            ];
+            _members = Members.ToDictionary(member => member.PeerId);
+            var removals = nodes.Where(node => node.IsRemoval).Reverse().ToList();
+            var key = nodes
+                .Where(node => node.Entry.ActionCase is ActionOneofCase.Create or ActionOneofCase.Rotate && removals.TrueForAll(node.Follows))
+                .MinBy(node => node.Envelope.Id, StringComparer.Ordinal);
+            Key = (key?.Entry.Create?.Key ?? key?.Entry.Rotate)?.ToByteArray();
+        }
+
+        public IReadOnlyList<CircleMember> Members { get; }
+
+        public byte[]? Key { get; }
+
+        public CircleMember? FindMember(string peerId) => _members.GetValueOrDefault(peerId);
+
+        public bool HasAdmitted(string peerId) => _grants.Contains(peerId);
+
+        // The first removal that ends the peer's latest admission. A key that follows such a removal is never among its ancestors.
+        public Node? FindRemovalOf(string peerId) =>
+            _grants[peerId].LastOrDefault(grant => grant.GrantsMembership) is { } admission
+                ? _nodes.FirstOrDefault(node =>
+                    node.IsRemoval && ((node.Subject == peerId && !admission.Follows(node)) || node == _voided.GetValueOrDefault(admission))
+                )
+                : null;
+
+        private Node? FindVoidingRemoval(Node grant)
+        {
+            var removals = _removals[grant.Author];
+            if (removals.FirstOrDefault(removal => !removal.Follows(grant) && !grant.Follows(removal)) is { } concurrent)
+            {
+                return concurrent;
+            }
+
+            // The grants under which the author acted. If they turn out to be void, so is this one.
+            var held = _grants[grant.Author].Where(own => grant.Follows(own) && removals.Where(grant.Follows).All(own.Follows)).ToList();
+            var valid = held.FindAll(own => !_voided.ContainsKey(own));
+            return valid.Exists(own => own.GrantsMembership) && valid.Exists(own => own.GrantsAdmin) ? null : _voided[held.First(_voided.ContainsKey)];
+        }
+    }
+}

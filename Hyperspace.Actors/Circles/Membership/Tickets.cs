@@ -1,0 +1,50 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>Converts tickets to and from text: a prefix, then the base64url form of the protobuf message and a checksum.</summary>
+internal static class Tickets
+{
+    /// <summary>The size of a ticket's secret, in bytes.</summary>
+    public const int SecretBytes = 16;
+
+    private const string Prefix = "hscircle1";
+    private const int ChecksumBytes = 4;
+
+    /// <summary>Returns the text form of a ticket.</summary>
+    public static string Format(CircleTicket ticket)
+    {
+        var bytes = ticket.ToByteArray();
+        return Prefix + Base64Url.EncodeToString([.. bytes, .. GetChecksum(bytes)]);
+    }
+
+    /// <summary>Parses a ticket, ignoring the white space that a chat or a terminal may have added. Returns null if the ticket is damaged.</summary>
+    public static CircleTicket? Parse(string text)
+    {
+        text = string.Concat(text.Where(c => !char.IsWhiteSpace(c)));
+        if (!text.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        try
+        {
+            var bytes = Base64Url.DecodeFromChars(text.AsSpan(Prefix.Length)).AsSpan();
+            return bytes.Length > ChecksumBytes && bytes[^ChecksumBytes..].SequenceEqual(GetChecksum(bytes[..^ChecksumBytes]))
+                ? CircleTicket.Parser.ParseFrom(bytes[..^ChecksumBytes])
+                : null;
+        }
+        catch (Exception e) when (e is FormatException or InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the hash under which the inviter stores a ticket. The secret itself is never stored.</summary>
+    public static string GetId(ReadOnlySpan<byte> secret) => Convert.ToHexStringLower(SHA256.HashData(secret));
+
+    private static byte[] GetChecksum(ReadOnlySpan<byte> bytes) => SHA256.HashData(bytes)[..ChecksumBytes];
+}

@@ -1,0 +1,23 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Circles.Sync;
+
+/// <summary>The messages through which other peers' requests and replies reach the circles actor. Each can also be answered with a refusal.</summary>
+internal static class CircleMessages
+{
+    /// <summary>Admits the holder of a ticket. Replies with <see cref="Done"/>.</summary>
+    public sealed record Admit(string TicketId, string PeerId, MemberProfile Profile);
+
+    /// <summary>Adopts the log that an inviter returned. Replies with the circle's view.</summary>
+    public sealed record Adopt(IReadOnlyList<SignedEnvelope> Entries);
+
+    /// <summary>Merges log entries from another peer. Replies with <see cref="Done"/>.</summary>
+    public sealed record Merge(string CircleId, string Sender, IReadOnlyList<SignedEnvelope> Entries);
+
+    /// <summary>Deletes a circle that this peer left, after a member has received the news. Replies with <see cref="Done"/>.</summary>
+    public sealed record Forget(string CircleId);
+
+    /// <summary>Confirms that any resulting events were persisted.</summary>
+    public sealed record Done;
+}

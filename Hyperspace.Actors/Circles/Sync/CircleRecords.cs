@@ -1,0 +1,224 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Circles.Records;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Circles.Sync;
+
+/// <summary>
+/// Sends circle records to members (<c>circle.push</c>) and fetches missed records from them (<c>circle.sync</c>). Records do not use GossipSub, because a
+/// subscription is announced to every neighbor and would reveal which peers share a circle.
+/// </summary>
+internal sealed partial class CircleRecords(
+    CurrentCircles circles,
+    IPeerDirectory directory,
+    CircleRecordStore store,
+    IRpc rpc,
+    ISwitch network,
+    TimeProvider time,
+    ILogger<CircleRecords> logger
+) : ICircleRecords
+{
+    // Further records are left to the sync that a skipped push requests.
+    private const int MaxConcurrentPushes = 192;
+    private static readonly TimeSpan PushTimeout = TimeSpan.FromSeconds(3);
+    private ImmutableList<CircleRecordFeed> _feeds = [];
+    private int _activePushes;
+
+    /// <summary>Raised when a connected member did not confirm a record, with the circle's ID and the member.</summary>
+    public event Action<string, PeerId>? PushFailed;
+
+    /// <summary>Registers the RPC handlers.</summary>
+    public void Serve()
+    {
+        rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => Ingest(circle, [record]) ? [] : throw Denied()));
+        rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, CreateSyncReply));
+    }
+
+    /// <inheritdoc/>
+    public async Task<int> PublishAsync(SignedEnvelope record)
+    {
+        var state = circles.State;
+        if (record.Audience.CircleId is not { } circleId || state.Find(circleId) is not { } circle || !state.IsActive(circle) || !Store(circleId, [record]))
+        {
+            return 0;
+        }
+
+        var members = network.ConnectedPeers.Where(peer => circles.IsMember(circle, peer.ToString()));
+        return 1 + (await Task.WhenAll(members.Select(peer => PushAsync(circleId, peer, record))).ConfigureAwait(false)).Count(isStored => isStored);
+    }
+
+    /// <inheritdoc/>
+    public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler)
+    {
+        bool IsDeliverable(SignedEnvelope record) =>
+            directory.GetRelation(record.Author.ToString()) != PeerRelation.Blocked
+            && (record.ExpiresMs == 0 || record.ExpiresMs > (ulong)time.GetUtcNow().ToUnixTimeMilliseconds());
+
+        var feed = new CircleRecordFeed(store, consumer, types, (batch, ct) => handler([.. batch.Where(IsDeliverable)], ct), time, logger);
+        ImmutableInterlocked.Update(ref _feeds, feeds => feeds.RemoveAll(old => old.IsStopped).Add(feed));
+
+        using (ExecutionContext.SuppressFlow())
+        {
+            _ = Task.Run(feed.RunAsync);
+        }
+
+        // Before the circles are recovered, the directory reports every author as a stranger.
+        if (directory.Version > 0)
+        {
+            feed.Notify();
+        }
+
+        return feed;
+    }
+
+    /// <summary>Delivers the stored records to all consumers.</summary>
+    public void NotifyConsumers() => _feeds.ForEach(feed => feed.Notify());
+
+    /// <summary>Stops the delivery to all consumers.</summary>
+    public void StopConsumers() => _feeds.ForEach(feed => feed.Dispose());
+
+    /// <summary>Fetches the records that a member has and this peer lacks. Returns null on success, or the reason for the failure.</summary>
+    public Task<string?> PullAsync(string circleId, PeerId member, CancellationToken cancellationToken) =>
+        new SyncClient(new EncryptedRpc(this, circleId), network, RpcMethods.CircleSync).PullAsync(
+            member,
+            new SetReconciliation("", store.GetKnownIds(circleId)),
+            (records, _) => Task.FromResult(circles.State.Find(circleId) is { } circle && Ingest(circle, records, skipsInvalid: true)),
+            cancellationToken
+        );
+
+    private async Task<bool> PushAsync(string circleId, PeerId member, SignedEnvelope record)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _activePushes) <= MaxConcurrentPushes)
+            {
+                await CallAsync(circleId, member, RpcMethods.CirclePush, record.Bytes, PushTimeout, CancellationToken.None).ConfigureAwait(false);
+                return true;
+            }
+        }
+        catch (Exception e) when (e is RpcException or ObjectDisposedException)
+        {
+            LogPushFailed(logger, member, e.Message);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _activePushes);
+        }
+
+        PushFailed?.Invoke(circleId, member);
+        return false;
+    }
+
+    private async Task<byte[]> CallAsync(string circleId, PeerId member, string method, ReadOnlyMemory<byte> request, TimeSpan timeout, CancellationToken ct)
+    {
+        if (circles.State.Find(circleId) is not { Log.Key: { } key } circle || !circles.IsMember(circle, member.ToString()))
+        {
+            throw Denied();
+        }
+
+        var cipher = CircleCipher.For(key);
+        var reply = await rpc.CallUnaryAsync(member, method, cipher.Encrypt(method, request.Span), timeout, ct).ConfigureAwait(false);
+        return cipher.Decrypt(method + " reply", Parse(CircleCiphertext.Parser, reply.Span)) ?? throw Denied();
+    }
+
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeEncrypted(RpcCall call, Func<LocalCircle, byte[], byte[]> handle)
+    {
+        var request = Parse(CircleCiphertext.Parser, call.Payload.Span);
+        var circle = circles.State.Active.FirstOrDefault(c =>
+            circles.IsMember(c, call.Caller.ToString()) && c.Log.Key is { } key && CircleCipher.For(key).Topic == request.Topic
+        ) ?? throw Denied();
+        var cipher = CircleCipher.For(circle.Log.Key!);
+
+        // Verification and disk access must not block the connection's reader.
+        await Task.Yield();
+        yield return cipher.Encrypt(call.Method + " reply", handle(circle, cipher.Decrypt(call.Method, request) ?? throw Denied()));
+    }
+
+    private byte[] CreateSyncReply(LocalCircle circle, byte[] payload) =>
+        Parse(SetSyncRequest.Parser, payload) is var request && SetReconciliation.IsValid(request)
+            ? SetReconciliation.CreateReply(request, store.GetIds(circle.Id), (ids, maxBytes) => store.Find(circle.Id, ids, maxBytes)).ToByteArray()
+            : throw new RpcException(RpcStatus.InvalidArgument, "Invalid sync request: an ID is malformed, or there are too many IDs.");
+
+    private bool Ingest(LocalCircle circle, IReadOnlyList<ReadOnlyMemory<byte>> received, bool skipsInvalid = false)
+    {
+        var now = time.GetUtcNow();
+        var records = received
+            .Select(bytes => SignedEnvelope.OpenAnyAudience(bytes, now, out _))
+            .OfType<SignedEnvelope>()
+            .Where(record => record.Audience.CircleId == circle.Id && circle.Log.HasAdmitted(record.Author.ToString()))
+            .OrderBy(record => record.Time)
+            .ToList();
+        return (skipsInvalid || records.Count == received.Count) && Store(circle.Id, records);
+    }
+
+    private bool Store(string circleId, IReadOnlyList<SignedEnvelope> records)
+    {
+        try
+        {
+            if (store.Put(circleId, records))
+            {
+                NotifyConsumers();
+            }
+
+            return true;
+        }
+        catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException or ObjectDisposedException)
+        {
+            LogStoreFailed(logger, records.Count, e.Message);
+            return false;
+        }
+    }
+
+    /// <summary>Parses a message from another peer.</summary>
+    /// <exception cref="RpcException">The message is malformed.</exception>
+    public static T Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> bytes)
+        where T : IMessage<T>
+    {
+        try
+        {
+            return parser.ParseFrom(bytes);
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(T).Name}.", e);
+        }
+    }
+
+    // One error for all causes, so that a non-member cannot probe for circles.
+    private static RpcException Denied() => new(RpcStatus.PermissionDenied, "The message is not valid for any circle that both peers share.");
+
+    [LoggerMessage(EventId = 3102, Level = LogLevel.Debug, Message = "Failed to send a circle record to {Member}: {Error}")]
+    private static partial void LogPushFailed(ILogger logger, PeerId member, string error);
+
+    [LoggerMessage(EventId = 3103, Level = LogLevel.Error, Message = "Failed to store {Count} circle records: {Error}")]
+    private static partial void LogStoreFailed(ILogger logger, int count, string error);
+
+    /// <summary>Lets <see cref="SyncClient"/> make encrypted calls within one circle.</summary>
+    private sealed class EncryptedRpc(CircleRecords records, string circleId) : IRpc
+    {
+        public void Handle(string method, RpcHandler handler) => throw new NotSupportedException("This client only makes calls.");
+
+        public async IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
+            PeerId peer,
+            string method,
+            ReadOnlyMemory<byte> payload,
+            TimeSpan deadline,
+            [EnumeratorCancellation] CancellationToken cancellationToken = default
+        )
+        {
+            yield return await records.CallAsync(circleId, peer, method, payload, deadline, cancellationToken).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,290 @@
+using Akka.Actor;
+using Akka.Event;
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Circles.Records;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Circles.Sync;
+
+/// <summary>The dependencies of the circle actors.</summary>
+internal sealed record CircleServices(
+    CurrentCircles Circles,
+    IPeerDirectory Directory,
+    MembershipRpc Membership,
+    CircleRecords Records,
+    CircleRecordStore Store,
+    ISwitch Network,
+    PeerIdentity Identity,
+    HybridClock Clock,
+    TimeProvider Time,
+    Random Random
+);
+
+/// <summary>
+/// Keeps this peer connected to the members of its circles and in sync with them. It syncs with a member when the member connects, when the membership changes
+/// and after a failed push. It also syncs with a random member periodically, which carries records between members that cannot reach each other.
+/// </summary>
+internal sealed class CircleSyncActor : HandlerActor, IWithTimers
+{
+    private const string ProtectionTag = "circle";
+    private const string ProfileSlot = "profile";
+    private static readonly TimeSpan SyncInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PruneInterval = TimeSpan.FromHours(1);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
+
+    private readonly CircleServices _services;
+    private readonly Dictionary<Link, LinkState> _links = [];
+    private readonly Dictionary<string, MemberProfile> _publishedProfiles = [];
+    private readonly Dictionary<string, byte[]> _digests = [];
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private Action? _unsubscribe;
+
+    public CircleSyncActor(CircleServices services)
+    {
+        _services = services;
+        Receive<DirectoryChanged>(_ => OnDirectoryChanged());
+        Receive<ConnectionChanged>(changed =>
+            _links.Keys.Where(link => link.Peer == changed.Peer).ToList().ForEach(link => OnConnectionChanged(link, changed))
+        );
+        Receive<SyncRequested>(requested => Sync(requested.Link, requested.PullBack));
+        Receive<SyncCompleted>(OnSyncCompleted);
+        Receive<SyncDue>(_ => SyncWithRandomMembers());
+        Receive<PruneDue>(_ => Prune());
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private CirclesState State => _services.Circles.State;
+
+    protected override void PreStart()
+    {
+        var self = Self;
+        void OnChanged() => self.Tell(new DirectoryChanged());
+        void OnPushFailed(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: true));
+        void OnPullRequested(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: false));
+
+        _services.Directory.Changed += OnChanged;
+        _services.Records.PushFailed += OnPushFailed;
+        _services.Membership.PullRequested += OnPullRequested;
+        var connections = _services.Network.Observe(new ConnectionObserver(self, _services.Circles));
+        _unsubscribe = () =>
+        {
+            _services.Directory.Changed -= OnChanged;
+            _services.Records.PushFailed -= OnPushFailed;
+            _services.Membership.PullRequested -= OnPullRequested;
+            connections.Dispose();
+        };
+        OnChanged();
+    }
+
+    protected override void PostStop()
+    {
+        _unsubscribe?.Invoke();
+        _stopping.Cancel();
+    }
+
+    private void OnDirectoryChanged()
+    {
+        // An empty directory before recovery would delete every record.
+        if (_services.Directory.Version == 0)
+        {
+            return;
+        }
+
+        var (state, network) = (State, _services.Network);
+        foreach (var peer in network.ConnectedPeers.Where(peer => _services.Directory.GetRelation(peer.ToString()) == PeerRelation.Blocked))
+        {
+            _ = network.DisconnectAsync(peer);
+        }
+
+        var circles = state.Circles.Where(circle => circle.HasLeft || state.IsActive(circle)).ToList();
+        var wanted = circles
+            .SelectMany(circle => circle.Log.Members.Select(member => (circle, member.PeerId)))
+            .Where(member => member.PeerId != state.Self && _services.Circles.IsMember(member.circle, member.PeerId))
+            .Select(member => new Link(member.circle.Id, PeerId.Parse(member.PeerId)))
+            .ToHashSet();
+        foreach (var link in _links.Keys.Where(link => !wanted.Contains(link)).ToList())
+        {
+            _links.Remove(link);
+            network.Protect(link.Peer, ProtectionTag + link.CircleId, false);
+        }
+
+        var changed = circles.Where(circle => !circle.Log.Digest.SequenceEqual(_digests.GetValueOrDefault(circle.Id, []))).Select(c => c.Id).ToHashSet();
+        _digests.Clear();
+        circles.ForEach(circle => _digests[circle.Id] = circle.Log.Digest);
+        foreach (var link in wanted.Where(link => _links.TryAdd(link, new LinkState()) || changed.Contains(link.CircleId)))
+        {
+            network.Protect(link.Peer, ProtectionTag + link.CircleId, true);
+            Sync(link, pullBack: true);
+        }
+
+        _services.Records.NotifyConsumers();
+        if (circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
+        {
+            Timers.StartPeriodicTimer(nameof(SyncDue), new SyncDue(), SyncInterval);
+            Timers.StartPeriodicTimer(nameof(PruneDue), new PruneDue(), PruneInterval);
+        }
+
+        Prune();
+        PublishProfile();
+    }
+
+    private void OnConnectionChanged(Link link, ConnectionChanged changed)
+    {
+        if (changed.IsConnected)
+        {
+            Sync(link, pullBack: false);
+        }
+        else
+        {
+            Timers.StartSingleTimer(link, new SyncRequested(link, PullBack: false), InitialBackoff);
+        }
+    }
+
+    private void SyncWithRandomMembers()
+    {
+        var connected = _services.Network.ConnectedPeers.ToHashSet();
+        foreach (var links in _links.Keys.Where(link => connected.Contains(link.Peer)).GroupBy(link => link.CircleId).Select(g => g.ToList()).ToList())
+        {
+            Sync(links[_services.Random.Next(links.Count)], pullBack: false);
+        }
+
+        PublishProfile();
+    }
+
+    private void Sync(Link link, bool pullBack)
+    {
+        if (!_links.TryGetValue(link, out var state))
+        {
+            return;
+        }
+
+        state.NeedsPullBack |= pullBack;
+        state.IsQueued = state.IsRunning;
+        if (!state.IsRunning)
+        {
+            (pullBack, state.NeedsPullBack, state.IsRunning) = (state.NeedsPullBack, false, true);
+            Timers.Cancel(link);
+            Task.Run(() => SyncAsync(link, pullBack))
+                .PipeTo(Self, success: error => new SyncCompleted(link, pullBack, error), failure: e => new SyncCompleted(link, pullBack, e.Message));
+        }
+    }
+
+    private async Task<string?> SyncAsync(Link link, bool pullBack)
+    {
+        if (State.Find(link.CircleId) is not { } circle || circle.Log.FindMember(link.Peer.ToString()) is not { } member)
+        {
+            return null;
+        }
+
+        _services.Network.AddAddresses(link.Peer, MemberProfiles.ParseAddresses(_services.Circles.GetProfile(circle, member).Addresses));
+        await _services.Membership.ExchangeLogsAsync(link.CircleId, link.Peer, pullBack).ConfigureAwait(false);
+        return circle.HasLeft
+            ? "No member has confirmed that this peer left."
+            : await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false);
+    }
+
+    private void OnSyncCompleted(SyncCompleted completed)
+    {
+        if (!_links.TryGetValue(completed.Link, out var state))
+        {
+            return;
+        }
+
+        state.IsRunning = false;
+        state.NeedsPullBack |= completed.PullBack && completed.Error is not null;
+        if (state.IsQueued)
+        {
+            Sync(completed.Link, pullBack: false);
+        }
+        else if (completed.Error is null)
+        {
+            state.Backoff = InitialBackoff;
+        }
+        else
+        {
+            _log.Debug("Failed to sync a circle with {0}: {1}", completed.Link.Peer, completed.Error);
+            Timers.StartSingleTimer(completed.Link, new SyncRequested(completed.Link, PullBack: false), state.Backoff);
+            state.Backoff = state.Backoff * 2 < MaxBackoff ? state.Backoff * 2 : MaxBackoff;
+        }
+    }
+
+    private void PublishProfile()
+    {
+        foreach (var circle in State.Active)
+        {
+            var profile = _services.Membership.Profile;
+            if (!profile.Equals(_publishedProfiles.GetValueOrDefault(circle.Id)))
+            {
+                _publishedProfiles[circle.Id] = profile;
+                var (keys, audience) = (_services.Identity.Keys, Audience.ForCircle(circle.Id));
+                _ = _services.Records.PublishAsync(
+                    SignedEnvelope.Seal(keys, EnvelopeTypes.MemberProfile, profile.ToByteArray(), _services.Clock.Next(), null, audience, ProfileSlot)
+                );
+            }
+        }
+    }
+
+    private void Prune()
+    {
+        var active = State.Active.Select(circle => circle.Id).ToList();
+        _publishedProfiles.Keys.Except(active).ToList().ForEach(id => _publishedProfiles.Remove(id));
+        try
+        {
+            _services.Store.Prune(active, _services.Time.GetUtcNow());
+        }
+        catch (Microsoft.Data.Sqlite.SqliteException e)
+        {
+            _log.Warning("Failed to delete expired circle records: {0} The next cleanup retries.", e.Message);
+        }
+    }
+
+    private sealed record Link(string CircleId, PeerId Peer);
+
+    private sealed class LinkState
+    {
+        public bool IsRunning { get; set; }
+
+        public bool IsQueued { get; set; }
+
+        public bool NeedsPullBack { get; set; }
+
+        public TimeSpan Backoff { get; set; } = InitialBackoff;
+    }
+
+    private sealed record DirectoryChanged;
+
+    private sealed record ConnectionChanged(PeerId Peer, bool IsConnected);
+
+    private sealed record SyncRequested(Link Link, bool PullBack);
+
+    private sealed record SyncCompleted(Link Link, bool PullBack, string? Error);
+
+    private sealed record SyncDue;
+
+    private sealed record PruneDue;
+
+    private sealed class ConnectionObserver(IActorRef actor, CurrentCircles circles) : ISwitchObserver
+    {
+        public void PeerIdentified(PeerRecord peer) => Notify(peer.Peer, isConnected: true);
+
+        public void PeerDisconnected(PeerId peer) => Notify(peer, isConnected: false);
+
+        private void Notify(PeerId peer, bool isConnected)
+        {
+            if (circles.State.Circles.Exists(circle => circle.Log.FindMember(peer.ToString()) is not null))
+            {
+                actor.Tell(new ConnectionChanged(peer, isConnected));
+            }
+        }
+    }
+}

@@ -1,0 +1,95 @@
+namespace Hyperspace.Contracts.Circles;
+
+/// <summary>Commands for the circles actor. A circle is identified by its local name. Every command can also reply with a <see cref="Refusal"/>.</summary>
+public static class CircleCommands
+{
+    /// <summary>Creates a circle with this peer as its first admin. Replies with <see cref="CircleView"/>.</summary>
+    public sealed record Create(string Name);
+
+    /// <summary>Issues a ticket that admits a peer. Requires admin rights. Replies with <see cref="TicketIssued"/>.</summary>
+    /// <param name="Name">The circle's name.</param>
+    /// <param name="Lifetime">The time until the ticket expires.</param>
+    /// <param name="IsReusable">Whether the ticket admits any number of peers. Removing a member revokes all reusable tickets.</param>
+    public sealed record Invite(string Name, TimeSpan Lifetime, bool IsReusable);
+
+    /// <summary>Redeems a ticket with the peer that issued it. Replies with <see cref="CircleView"/> once this peer is a member.</summary>
+    public sealed record Join(string Ticket)
+    {
+        /// <summary>Omits the ticket, which is a secret.</summary>
+        public override string ToString() => nameof(Join);
+    }
+
+    /// <summary>Makes a member an admin. Requires admin rights. Replies with <see cref="CircleView"/>.</summary>
+    public sealed record Promote(string Name, string PeerId);
+
+    /// <summary>Removes a member and rotates the circle's key. Requires admin rights. Replies with <see cref="CircleView"/>.</summary>
+    public sealed record Remove(string Name, string PeerId);
+
+    /// <summary>Leaves a circle and deletes the local copy of its records. Replies with <see cref="CircleList"/>.</summary>
+    public sealed record Leave(string Name);
+
+    /// <summary>Sets the default audience for text. Replies with <see cref="CircleList"/>.</summary>
+    /// <param name="Name">A circle's name, or <c>private</c>.</param>
+    /// <param name="Folder">The absolute path of the project folder to which the setting applies, or null for the whole peer.</param>
+    public sealed record SetDefault(string Name, string? Folder);
+
+    /// <summary>Sets whether this peer includes tool results in the runs that it shares with a circle. Replies with <see cref="CircleView"/>.</summary>
+    public sealed record SetResultSharing(string Name, bool SharesResults);
+
+    /// <summary>Trusts or blocks a single peer. <see cref="PeerRelation.Stranger"/> clears the setting. Replies with <see cref="CircleList"/>.</summary>
+    public sealed record SetRelation(string PeerId, PeerRelation Relation);
+
+    /// <summary>Returns one circle. Replies with <see cref="CircleView"/>.</summary>
+    public sealed record Get(string Name);
+
+    /// <summary>Returns all circles and trust settings. Replies with <see cref="CircleList"/>.</summary>
+    public sealed record List;
+}
+
+/// <summary>The relation of a peer to the local peer.</summary>
+public enum PeerRelation
+{
+    /// <summary>A peer that the user has not vouched for.</summary>
+    Stranger,
+
+    /// <summary>The local peer.</summary>
+    Self,
+
+    /// <summary>A member of at least one of the local peer's circles.</summary>
+    Member,
+
+    /// <summary>A peer that the user trusts. It does not receive circle records.</summary>
+    Trusted,
+
+    /// <summary>A peer whose connections and records are rejected, even if it is a circle member.</summary>
+    Blocked,
+}
+
+/// <summary>A member of a circle.</summary>
+public sealed record CircleMemberView(string PeerId, string DisplayName, bool IsAdmin);
+
+/// <summary>A circle as this peer sees it.</summary>
+/// <param name="Id">The circle's ID, which is the same on every member.</param>
+/// <param name="Name">The circle's local name.</param>
+/// <param name="Members">The members, in the order in which they joined. Empty if this peer was removed.</param>
+/// <param name="IsDefault">Whether text goes to this circle by default.</param>
+/// <param name="SharesResults">Whether this peer includes tool results in the runs that it shares with the circle.</param>
+/// <param name="Folders">The project folders that use this circle by default.</param>
+public sealed record CircleView(
+    string Id,
+    string Name,
+    IReadOnlyList<CircleMemberView> Members,
+    bool IsDefault,
+    bool SharesResults,
+    IReadOnlyList<string> Folders
+);
+
+/// <summary>This peer's circles, and the peers that the user has trusted or blocked.</summary>
+public sealed record CircleList(IReadOnlyList<CircleView> Circles, IReadOnlyList<string> Trusted, IReadOnlyList<string> Blocked);
+
+/// <summary>A new ticket.</summary>
+public sealed record TicketIssued(string Ticket, DateTimeOffset ExpiresAt)
+{
+    /// <summary>Omits the ticket, which is a secret.</summary>
+    public override string ToString() => nameof(TicketIssued);
+}
