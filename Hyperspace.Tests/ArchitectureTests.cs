@@ -28,7 +28,19 @@ public partial class ArchitectureTests
         ["Hyperspace.Benchmarks"] = ["Hyperspace.Host"],
     };
 
-    private static readonly string[] Infrastructure = ["Common", "Configuration", "Persistence", "Engine", "Telemetry", "Models", "Evm", "Identity", "Cluster"];
+    private static readonly string[] Infrastructure =
+    [
+        "Common",
+        "Configuration",
+        "Persistence",
+        "Engine",
+        "Telemetry",
+        "Models",
+        "Evm",
+        "Identity",
+        "Access",
+        "Cluster",
+    ];
 
     // Primitives exchange the records of Contracts. A direct dependency is for shared code, and must be listed here.
     private static readonly OrderedDictionary<string, string[]> PrimitiveDependencies = new()
@@ -36,6 +48,7 @@ public partial class ArchitectureTests
         ["Guard"] = [],
         ["Replication"] = [],
         ["Transport"] = [],
+        ["Circles"] = ["Replication"],
         ["Chain"] = [],
         ["State"] = ["Guard"],
         ["Micropayments"] = ["Chain", "Replication"],

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Cluster;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
@@ -35,6 +36,7 @@ internal static class PeerStores
             JournalAccess.Manifest,
             ClusterStores.Manifest,
             TransportStores.Manifest,
+            CirclesStores.Manifest,
             ChainStores.Manifest,
             StateStores.Manifest,
             MicropaymentsStores.Manifest,

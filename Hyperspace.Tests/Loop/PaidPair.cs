@@ -5,6 +5,7 @@ using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Loop;
@@ -57,6 +58,7 @@ internal sealed class PaidPair : IAsyncDisposable
         await pair.StartPayeeAsync();
         pair.Proxy = hasProxy ? new SilentProxy(Multiaddr.Parse(pair.Payee.Listen)) : null;
         await pair.StartPayerAsync();
+        await pair.TrustAsync(pair.Payer);
         pair.ToolId = await pair.OfferAsync(pair.Payee);
         await pair.FindToolAsync(pair.Payer);
         return pair;
@@ -92,6 +94,7 @@ internal sealed class PaidPair : IAsyncDisposable
                     default
                 )
             );
+            await TrustAsync(_otherPayers[^1]);
             await FindToolAsync(_otherPayers[^1]);
         }
     }
@@ -237,6 +240,8 @@ internal sealed class PaidPair : IAsyncDisposable
         await (Proxy?.DisposeAsync() ?? ValueTask.CompletedTask);
         _directory.Delete(recursive: true);
     }
+
+    private Task TrustAsync(ChildPeer payer) => Task.WhenAll(TestCircles.TrustAsync(Payee.Api, payer.PeerId), TestCircles.TrustAsync(payer.Api, Payee.PeerId));
 
     private Task FindToolAsync(ChildPeer payer) =>
         UntilAsync("the payer finds the tool", async () =>

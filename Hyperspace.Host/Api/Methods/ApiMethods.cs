@@ -1,8 +1,10 @@
 using System.Text.Json;
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.DependencyInjection;
 using Dto = Hyperspace.Client.Api;
@@ -24,6 +26,7 @@ internal static class ApiMethods
                 services.GetRequiredService<PeerIdentity>().PeerId,
                 services.GetRequiredService<TimeProvider>()
             ).All(),
+            .. new CircleMethods(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ISwitch>()).All(),
             .. DashboardMethods.All(services),
             .. StateMethods.All(actors, services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ActorSystem>()),
             .. ToolMethods.All(actors, services.GetRequiredService<ActorSystem>()),

@@ -20,6 +20,7 @@ internal static class ClientCommands
         [
             StatusCommand.Create(),
             Peers(),
+            .. CircleCommand.All(),
             .. ToolsCommand.All(),
             Discover(),
             Invoke(),

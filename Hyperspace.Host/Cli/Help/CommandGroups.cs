@@ -10,6 +10,7 @@ internal static class CommandGroups
     public static IReadOnlyList<(string Title, string[] Commands)> All { get; } =
     [
         ("Get started", ["demo", "start", "status", "stop", "dashboard", "mcp"]),
+        ("Circles and trust", ["circle", "trust", "block"]),
         ("Tools", ["discover", "invoke", "tools", "matrix"]),
         (
             "Memory and learning",

@@ -20,6 +20,11 @@ internal sealed class StartOptions
         Description = $"The port of the local API on 127.0.0.1, or 0 for any free port (default: {PeerOptions.DefaultApiPort}). [env: HYPERSPACE_API_PORT]",
     };
 
+    private readonly Option<string?> _name = new("--name")
+    {
+        Description = "The display name that the members of your circles see (default: the host name). [env: HYPERSPACE_NAME]",
+    };
+
     private readonly Option<string[]> _listen = new("--listen")
     {
         Description = $"A multiaddr to listen on. Can be repeated (default: {DefaultListen}). [env: HYPERSPACE_LISTEN, comma-separated]",
@@ -96,6 +101,7 @@ internal sealed class StartOptions
     public IEnumerable<Option> All =>
         [
             _apiPort,
+            _name,
             _listen,
             _bootstrap,
             _profile,
@@ -135,6 +141,7 @@ internal sealed class StartOptions
         var options = new PeerOptions
         {
             DataDirectory = data,
+            DisplayName = Settings.Resolve(parsed, _name, "NAME", Environment.MachineName).Text,
             Database = _database.Read(parsed),
             Remote = ParseEndpoint(Settings.Resolve(parsed, _akka, "AKKA_LISTEN", "")),
             Listen = ParseAddresses(Settings.Resolve(parsed, _listen, "LISTEN", DefaultListen)),

@@ -15,6 +15,7 @@ internal static class LogAreas
         ("Hyperspace.Libp2p", "network"),
         ("Hyperspace.Actors.Transport", "network"),
         ("Hyperspace.Actors.Replication", "network"),
+        ("Hyperspace.Actors.Circles", "network"),
         ("Hyperspace.Actors.Tools", "tools"),
         ("Hyperspace.Actors.State", "tools"),
         ("Hyperspace.Host.Endpoints.A2a", "tools"),

@@ -1,13 +1,17 @@
+using Hyperspace.Actors.Access;
+
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>The identity and settings of the agent behind an MCP connection, as supplied in its request headers.</summary>
 /// <param name="Runs">The cache of this peer's agent runs.</param>
+/// <param name="Directory">The user's circles and trust settings.</param>
 /// <param name="RunId">The ID of the run that the calls belong to, or null if each call supplies its own run ID.</param>
 /// <param name="Budget">The total budget of a run, in USDC.</param>
 /// <param name="CallId">The idempotency key of the call. A call that arrives twice is executed and paid once.</param>
 /// <param name="Folder">The agent's working directory.</param>
 internal sealed record AgentCaller(
     AgentRunCache Runs,
+    IPeerDirectory Directory,
     string? RunId,
     decimal Budget = AgentRunCache.DefaultBudget,
     string? CallId = null,

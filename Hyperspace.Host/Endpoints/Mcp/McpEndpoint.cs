@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Actors.Access;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -71,6 +72,7 @@ internal static class McpEndpoint
         var services = context.RequestServices;
         var caller = new AgentCaller(
             services.GetRequiredService<AgentRunCache>(),
+            services.GetRequiredService<IPeerDirectory>(),
             GetHeader(context, RunHeader),
             decimal.TryParse(GetHeader(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
                 ? budget

@@ -1,0 +1,115 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Libp2p;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>circle.*</c> and <c>trust.*</c> API methods.</summary>
+internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network)
+{
+    // Joining and announcing a change wait for other peers.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.CircleCreate r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Create(r.Name), ct)),
+            ApiMethod.Create(
+                async (Dto.CircleInvite r, CancellationToken ct) =>
+                {
+                    var issued = await AskAsync<TicketIssued>(new CircleCommands.Invite(r.Name, TimeSpan.FromSeconds(r.ExpiresInSeconds), r.Reusable), ct);
+                    return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt);
+                }
+            ),
+            ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Join(r.Ticket), ct)),
+            ApiMethod.Create((Dto.CircleList _, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.List(), ct)),
+            ApiMethod.Create(
+                async (Dto.CircleMembers r, CancellationToken ct) =>
+                    ApiResults.MapAll((await AskAsync<CircleView>(new CircleCommands.Get(r.Name), ct)).Members, ToApi)
+            ),
+            ApiMethod.Create((Dto.CirclePromote r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Promote(r.Name, FindPeer(r.PeerId)), ct)),
+            ApiMethod.Create((Dto.CircleRemove r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Remove(r.Name, FindPeer(r.PeerId)), ct)),
+            ApiMethod.Create((Dto.CircleLeave r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.Leave(r.Name), ct)),
+            ApiMethod.Create((Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.SetDefault(r.Name, r.Folder), ct)),
+            ApiMethod.Create(
+                (Dto.CircleConfigure r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.SetResultSharing(r.Name, r.ShareResults), ct)
+            ),
+            ApiMethod.Create(
+                (Dto.CircleGetDefault r, CancellationToken _) =>
+                {
+                    var audience = directory.GetDefaultAudience(r.Folder);
+                    return Task.FromResult(
+                        new Dto.DefaultAudience(directory.GetAudienceName(audience), directory.FindCircle(audience)?.SharesResults ?? false)
+                    );
+                }
+            ),
+            ApiMethod.Create(
+                (Dto.TrustSet r, CancellationToken ct) =>
+                    AskForTrustAsync(new CircleCommands.SetRelation(FindPeer(r.PeerId), Enum.Parse<PeerRelation>(r.Relation, ignoreCase: true)), ct)
+            ),
+            ApiMethod.Create((Dto.TrustList _, CancellationToken ct) => AskForTrustAsync(new CircleCommands.List(), ct)),
+        ];
+
+    /// <summary>Resolves the <c>audience</c> parameter of a request. A null name selects the default audience.</summary>
+    /// <exception cref="JsonRpcException">The name is not <c>private</c>, <c>public</c> or one of this peer's circles.</exception>
+    public static Audience ResolveAudience(IPeerDirectory directory, string? name) =>
+        directory.ResolveAudience(name) is var audience && audience.IsRefused ? throw JsonRpcException.FromRefusal(audience.Refusal) : audience.Value;
+
+    private Task<T> AskAsync<T>(object command, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Circles, T>(command, Timeout, cancellationToken);
+
+    private async Task<Dto.Circle> AskForCircleAsync(object command, CancellationToken cancellationToken) =>
+        ToApi(await AskAsync<CircleView>(command, cancellationToken));
+
+    private async Task<IReadOnlyList<Dto.Circle>> AskForCirclesAsync(object command, CancellationToken cancellationToken) =>
+        [.. (await AskAsync<CircleList>(command, cancellationToken)).Circles.Select(ToApi)];
+
+    private async Task<IReadOnlyList<Dto.TrustSetting>> AskForTrustAsync(object command, CancellationToken cancellationToken)
+    {
+        var list = await AskAsync<CircleList>(command, cancellationToken);
+        return [.. list.Trusted.Select(peer => new Dto.TrustSetting(peer, "trusted")), .. list.Blocked.Select(peer => new Dto.TrustSetting(peer, "blocked"))];
+    }
+
+    private string FindPeer(string idOrName) =>
+        PeerId.TryParse(idOrName, out var peer)
+            ? peer.ToString()
+            : directory.Circles.SelectMany(circle => circle.Members).Distinct().Where(id => directory.GetDisplayName(id) == idOrName).ToList() switch
+            {
+                [var only] => only,
+                [] => throw JsonRpcException.BadParams(
+                    $"'{idOrName}' is neither a peer ID nor a member's display name. Call circle.members to list the members."
+                ),
+                var all => throw JsonRpcException.BadParams($"{all.Count} members are named '{idOrName}'. Pass a peer ID: {string.Join(", ", all)}."),
+            };
+
+    private Dto.Circle ToApi(CircleView circle)
+    {
+        var self = circle.Members.FirstOrDefault(member => directory.GetRelation(member.PeerId) == PeerRelation.Self);
+        return new Dto.Circle(
+            circle.Name,
+            self is null ? "removed" : GetRole(self),
+            circle.Members.Count,
+            circle.IsDefault,
+            circle.SharesResults,
+            circle.Folders
+        );
+    }
+
+    private Dto.CircleMember ToApi(CircleMemberView member) =>
+        new(
+            member.PeerId,
+            member.DisplayName,
+            GetRole(member),
+            directory.GetRelation(member.PeerId) switch
+            {
+                PeerRelation.Self => "this peer",
+                PeerRelation.Blocked => "blocked",
+                _ => network.ConnectedPeers.Contains(PeerId.Parse(member.PeerId)) ? "online" : "offline",
+            }
+        );
+
+    private static string GetRole(CircleMemberView member) => member.IsAdmin ? "admin" : "member";
+}
