@@ -4,6 +4,7 @@ using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -17,33 +18,44 @@ internal sealed class MemoryNetwork : IAsyncDisposable
     public IReadOnlyList<Member> Members => _members;
 
     /// <summary>Starts a network and waits until its peers have discovered each other.</summary>
-    public static async Task<MemoryNetwork> StartAsync(int peers, Func<int, PeerProfile>? profile = null)
+    /// <param name="peers">The number of peers.</param>
+    /// <param name="profile">Returns the profile of the peer with the given index. The default is the full profile.</param>
+    /// <param name="strangers">If true, the peers do not trust each other. By default, two or more peers form the circle <see cref="TestCircles.Name"/>.</param>
+    /// <param name="configure">Changes the options of the peer with the given index.</param>
+    public static async Task<MemoryNetwork> StartAsync(
+        int peers,
+        Func<int, PeerProfile>? profile = null,
+        bool strangers = false,
+        Func<int, PeerOptions, PeerOptions>? configure = null
+    )
     {
         var network = new MemoryNetwork();
-        for (var i = 0; i < peers; i++)
+        foreach (var i in Enumerable.Range(0, peers))
         {
-            await network.JoinAsync($"peer{i}", profile?.Invoke(i) ?? PeerProfile.Full);
+            await network.JoinAsync($"peer{i}", profile?.Invoke(i) ?? PeerProfile.Full, options => configure?.Invoke(i, options) ?? options);
+        }
+
+        if (!strangers && peers > 1)
+        {
+            await TestCircles.CreateAsync([.. network.Members.Select(member => member.Api)]);
         }
 
         await network.WaitForConvergenceAsync();
         return network;
     }
 
-    /// <summary>Starts a new peer, or restarts a stopped peer with the same name.</summary>
-    public async Task<Member> JoinAsync(string name, PeerProfile profile = PeerProfile.Full)
+    /// <summary>Starts a new peer as a stranger, or restarts a stopped peer with the same name. A restarted peer is still in its circles.</summary>
+    public async Task<Member> JoinAsync(string name, PeerProfile profile = PeerProfile.Full, Func<PeerOptions, PeerOptions>? configure = null)
     {
         var data = Path.Combine(_directory.FullName, name);
-        var peer = await PeerProcess.StartAsync(
-            new PeerOptions
-            {
-                DataDirectory = data,
-                Profile = profile,
-                Bootstrap = [.. _members.Take(1).Select(first => Multiaddr.Parse(first.Peer.Listen[0]))],
-                Memory = new MemoryOptions { AnnounceInterval = TimeSpan.FromMilliseconds(500) },
-            },
-            apiPort: 0,
-            CancellationToken.None
-        );
+        var options = new PeerOptions
+        {
+            DataDirectory = data,
+            Profile = profile,
+            Bootstrap = [.. _members.Take(1).Select(first => Multiaddr.Parse(first.Peer.Listen[0]))],
+            Memory = new MemoryOptions { AnnounceInterval = TimeSpan.FromMilliseconds(500) },
+        };
+        var peer = await PeerProcess.StartAsync(configure?.Invoke(options) ?? options, apiPort: 0, CancellationToken.None);
         var member = new Member(name, profile, peer, ApiClient.ForDataDirectory(data));
         _members.Add(member);
         return member;
