@@ -16,6 +16,19 @@ public enum PeerProfile
     Relay,
 }
 
+/// <summary>The data about runs that strangers receive by default.</summary>
+public enum ShareMode
+{
+    /// <summary>An outline of each run: its public task type, public tools, success, cost and reward. An outline contains no free text.</summary>
+    Outlines,
+
+    /// <summary>Nothing.</summary>
+    None,
+
+    /// <summary>Whole runs and lessons: their default audience is the public.</summary>
+    Public,
+}
+
 /// <summary>The configuration of a peer, which is read once at startup.</summary>
 public sealed record PeerOptions
 {
@@ -48,6 +61,9 @@ public sealed record PeerOptions
 
     /// <summary>The name that the members of this peer's circles see. Other peers never receive it. The default is the host name.</summary>
     public string DisplayName { get; init; } = Environment.MachineName;
+
+    /// <summary>The data about runs that strangers receive by default. The default is <see cref="ShareMode.Outlines"/>.</summary>
+    public ShareMode Share { get; init; } = ShareMode.Outlines;
 
     /// <summary>The multiaddrs to listen on.</summary>
     public IReadOnlyList<Multiaddr> Listen { get; init; } = [Multiaddr.Parse("/ip4/127.0.0.1/tcp/0")];

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Contracts.SelfImproving;
@@ -76,6 +77,18 @@ public static class TrajectoryCommands
         /// positive or negative vote, depending on the run's outcome.
         /// </summary>
         public string? ContextId { get; init; }
+
+        /// <summary>
+        /// The audience that the user asked for, or null for the default audience of <see cref="Folder"/>. If the value is <see cref="Audience.Private"/>, no
+        /// outline is published either.
+        /// </summary>
+        public Audience? Audience { get; init; }
+
+        /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
+        public string? Folder { get; init; }
+
+        /// <summary>Whether strangers may learn the task type's name. Leave it false for a name that a model chose.</summary>
+        public bool IsTaskTypePublic { get; init; }
     }
 
     /// <summary>

@@ -25,6 +25,13 @@ internal sealed class StartOptions
         Description = "The display name that the members of your circles see (default: the host name). [env: HYPERSPACE_NAME]",
     };
 
+    private readonly Option<string?> _share = new("--share")
+    {
+        Description =
+            "The data about runs that strangers receive: 'none', 'outlines' without any text, or 'public' for whole runs and lessons "
+            + "(default: outlines). [env: HYPERSPACE_SHARE]",
+    };
+
     private readonly Option<string[]> _listen = new("--listen")
     {
         Description = $"A multiaddr to listen on. Can be repeated (default: {DefaultListen}). [env: HYPERSPACE_LISTEN, comma-separated]",
@@ -95,13 +102,18 @@ internal sealed class StartOptions
     private readonly LogOptions _log = new();
 
     /// <summary>Creates a new set of options. Option instances cannot be shared between commands.</summary>
-    public StartOptions() => _profile.CompletionSources.Add("full", "light", "relay");
+    public StartOptions()
+    {
+        _profile.CompletionSources.Add("full", "light", "relay");
+        _share.CompletionSources.Add("none", "outlines", "public");
+    }
 
     /// <summary>All peer options, to add to a command.</summary>
     public IEnumerable<Option> All =>
         [
             _apiPort,
             _name,
+            _share,
             _listen,
             _bootstrap,
             _profile,
@@ -142,6 +154,7 @@ internal sealed class StartOptions
         {
             DataDirectory = data,
             DisplayName = Settings.Resolve(parsed, _name, "NAME", Environment.MachineName).Text,
+            Share = ParseShare(Settings.Resolve(parsed, _share, "SHARE", "outlines")),
             Database = _database.Read(parsed),
             Remote = ParseEndpoint(Settings.Resolve(parsed, _akka, "AKKA_LISTEN", "")),
             Listen = ParseAddresses(Settings.Resolve(parsed, _listen, "LISTEN", DefaultListen)),
@@ -192,6 +205,15 @@ internal sealed class StartOptions
             "light" => PeerProfile.Light,
             "relay" => PeerProfile.Relay,
             _ => throw CommandException.Usage($"{setting.Source}: invalid profile '{setting.Text}'. Specify full, light or relay."),
+        };
+
+    private static ShareMode ParseShare((string Text, string Source) setting) =>
+        setting.Text.ToLowerInvariant() switch
+        {
+            "none" => ShareMode.None,
+            "outlines" => ShareMode.Outlines,
+            "public" => ShareMode.Public,
+            _ => throw CommandException.Usage($"{setting.Source}: invalid value '{setting.Text}'. Specify none, outlines or public."),
         };
 
     private static ulong ParseMaxCredit((string Text, string Source) setting) =>
