@@ -1,4 +1,5 @@
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Configuration;
@@ -44,6 +45,7 @@ public static class PeerExtensions
         services.AddSingleton(s => IdentityStore.LoadOrCreate(options.DataDirectory, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddSingleton<ToolSales>();
+        services.AddSingleton<PublicTools>();
         if (options.Learning.Embedder is { } model)
         {
             services.AddSingleton(_ => new TextEmbedder(model));

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
@@ -19,6 +20,7 @@ using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
@@ -107,6 +109,11 @@ public static class ToolsExtensions
         yield return localRecord.Current().Bytes;
     }
 
+    private static bool IsPublic(ToolId id, ToolCatalog catalog, CapabilityStore store) =>
+        ToolDefinitionValidation.ParseId(id) is var (provider, name)
+        && (provider == catalog.Self ? catalog.State.Tools.GetValueOrDefault(name)?.Definition : store.GetAndTouch(provider)?.Record.Find(name))
+            is { Audience.IsPublic: true };
+
     private static void Start(ActorSystem system, IActorRegistry registry, PeerServices peer, IDependencyResolver resolver)
     {
         var pages = new FetchPageTool();
@@ -139,6 +146,7 @@ public static class ToolsExtensions
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
         var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId, peer.Time);
         var store = new CapabilityStore(peer.Time, feed.Others);
+        resolver.GetService<PublicTools>().SetSource(id => IsPublic(new ToolId(id), catalog, store));
         var fetcher = new CapabilityFetcher(peer, store);
         var localRecord = new OwnRecord(peer, catalog);
         var cluster = PeerCluster.For(system);

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -21,6 +22,9 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
 
     /// <summary>The A2A agent card, or null if the tool is not an agent.</summary>
     public AnnouncedCard? Card { get; init; }
+
+    /// <summary>The peers that can discover and call the tool. The default is public.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
 
     /// <summary>Whether the tool streams tokens.</summary>
     public bool Streams => PerTokens > 0;
@@ -78,6 +82,9 @@ public static class ToolCommands
         /// accident.
         /// </summary>
         public bool IsPriceOmitted { get; init; }
+
+        /// <summary>Whether the caller omitted the audience. If true, a replaced tool keeps its audience, so that it does not become public by accident.</summary>
+        public bool IsAudienceOmitted { get; init; }
     }
 
     /// <summary>

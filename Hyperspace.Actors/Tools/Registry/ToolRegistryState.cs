@@ -138,7 +138,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             return priced;
         }
 
-        var tool = new RegisteredTool(definition, command.Provider);
+        var audience = command.IsAudienceOmitted && known is not null ? known.Definition.Audience : definition.Audience;
+        var tool = new RegisteredTool(definition with { Audience = audience }, command.Provider);
         return known is not null && IsSame(known, tool) ? ToolDecision.Accepted(definition.Name) : ToolDecision.Accepted(definition.Name, new ToolAdded(tool));
     }
 

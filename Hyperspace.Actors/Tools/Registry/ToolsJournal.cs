@@ -3,6 +3,7 @@ using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Journal;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -65,6 +66,7 @@ internal static class ToolsJournal
             ProviderType = tool.Provider.Type,
             ProviderConfiguration = tool.Provider.Configuration,
             AgentCard = tool.Definition.Card?.Json ?? "",
+            Audience = tool.Definition.Audience.Value,
         };
 
     private static RegisteredTool FromEntry(ToolEntry entry) =>
@@ -79,6 +81,7 @@ internal static class ToolsJournal
             )
             {
                 Card = entry.AgentCard.Length > 0 ? AnnouncedCard.FromJson(entry.AgentCard) : null,
+                Audience = new Audience(entry.Audience),
             },
             new ToolProvider(entry.ProviderType, entry.ProviderConfiguration)
         );
