@@ -1,3 +1,5 @@
+using Hyperspace.Contracts.Circles;
+
 namespace Hyperspace.Contracts.Matrix;
 
 /// <summary>A tool, skill or agent that a peer offers.</summary>
@@ -9,7 +11,20 @@ namespace Hyperspace.Contracts.Matrix;
 /// <param name="Description">A natural-language description of the capability.</param>
 /// <param name="Tags">The lowercase tags of the capability.</param>
 /// <param name="PeerId">The provider's peer ID.</param>
-public sealed record Capability(string Id, string Type, string Name, string Description, IReadOnlyList<string> Tags, string PeerId);
+public sealed record Capability(string Id, string Type, string Name, string Description, IReadOnlyList<string> Tags, string PeerId)
+{
+    /// <summary>The peers that may learn the capability's ID. The default is public.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
+}
+
+/// <summary>The recipients of a vote or of a run's outcomes. A capability's ID never leaves the capability's own audience.</summary>
+/// <param name="Audience">The peers that receive the query's words with the outcome.</param>
+/// <param name="PublishesCounts">Whether every peer receives the success and failure counts of public capabilities, without the query's words.</param>
+public sealed record OutcomeSharing(Audience Audience, bool PublishesCounts)
+{
+    /// <summary>Nothing leaves this peer.</summary>
+    public static OutcomeSharing None { get; } = new(Audience.Private, PublishesCounts: false);
+}
 
 /// <summary>A capability that matches a search query.</summary>
 /// <param name="Capability">The matching capability.</param>
@@ -23,13 +38,15 @@ public static class MatrixCommands
     /// <summary>Searches for capabilities that match a task, best first. Replies with <see cref="MatrixHits"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit);
 
-    /// <summary>
-    /// Persists a vote on a search result and gossips it to all peers. Replies with <see cref="MatrixVoteRecorded"/> or a <see cref="Refusal"/>.
-    /// </summary>
+    /// <summary>Persists a vote on a search result and shares it. Replies with <see cref="MatrixVoteRecorded"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="Id">The capability ID.</param>
     /// <param name="Query">The search query that produced the result.</param>
     /// <param name="Vote">The vote: +1 or -1.</param>
-    public sealed record Feedback(string Id, string Query, int Vote);
+    public sealed record Feedback(string Id, string Query, int Vote)
+    {
+        /// <summary>The recipients of the vote. By default, nothing leaves this peer.</summary>
+        public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
+    }
 
     /// <summary>
     /// Records the success or failure of each tool, skill or agent that a local run used for a query. These outcomes are not gossiped individually. Instead,
@@ -39,7 +56,11 @@ public static class MatrixCommands
     /// <param name="RunId">The run ID, which prevents the same run from being counted twice.</param>
     /// <param name="Query">The input of the run.</param>
     /// <param name="Outcomes">The outcome for each capability that the run used.</param>
-    public sealed record Observe(string RunId, string Query, IReadOnlyList<CapabilityOutcome> Outcomes);
+    public sealed record Observe(string RunId, string Query, IReadOnlyList<CapabilityOutcome> Outcomes)
+    {
+        /// <summary>The recipients of the outcomes: the run's audience, and whether its outline is published. By default, nothing leaves this peer.</summary>
+        public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
+    }
 }
 
 /// <summary>The outcome of using a capability in a run.</summary>

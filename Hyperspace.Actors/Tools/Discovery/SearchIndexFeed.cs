@@ -41,7 +41,10 @@ internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self, TimeProvid
                 t.Description,
                 t.Capabilities,
                 provider
-            ))
+            )
+            {
+                Audience = t.Audience,
+            })
             .Concat(
                 described.Select(d => new Capability(ToolDefinitionValidation.CreateId(peer, d.Path).Value, d.Type, d.Name, d.Description, d.Tags, provider))
             );
