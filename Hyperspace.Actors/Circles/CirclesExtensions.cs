@@ -29,7 +29,7 @@ public static class CirclesExtensions
             .AddSingleton(s => new PeerDirectory(s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<PeerOptions>().DisplayName))
             .AddSingleton<IPeerDirectory>(s => s.GetRequiredService<PeerDirectory>());
 
-    /// <summary>Registers <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/> and the other services that the leader process needs for circles.</summary>
+    /// <summary>Registers <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/> and the leader's other circle services.</summary>
     public static IServiceCollection AddCircles(this IServiceCollection services) =>
         services
             .AddPeerDirectory()

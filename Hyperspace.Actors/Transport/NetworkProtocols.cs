@@ -36,7 +36,8 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
 
     public static NetworkProtocols Create(
-        Libp2pSwitch network,
+        ISwitch network,
+        Libp2pSwitch connections,
         PeerOptions options,
         PeerIdentity identity,
         Validators validators,
@@ -70,7 +71,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             pubSub,
             new KademliaService(network, kademlia, time, store: new RoutingTableFile(options.DataDirectory), logger: loggers.CreateLogger<KademliaService>()),
             new RpcService(network, new RpcOptions { RootTraceMethods = TracedMethods }, time, loggers.CreateLogger<RpcService>()),
-            new PeerReachability(network, options, identity.Keys, time, loggers)
+            new PeerReachability(connections, options, identity.Keys, time, loggers)
         );
     }
 

@@ -55,6 +55,7 @@ public static class TransportExtensions
         {
             var time = s.GetRequiredService<TimeProvider>();
             return NetworkProtocols.Create(
+                s.GetRequiredService<ISwitch>(),
                 s.GetRequiredService<Libp2pSwitch>(),
                 s.GetRequiredService<PeerOptions>(),
                 s.GetRequiredService<PeerIdentity>(),

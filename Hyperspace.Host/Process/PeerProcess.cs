@@ -96,7 +96,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         int apiPort,
         LogSettings log,
         CancellationToken cancellationToken,
-        Action<ProcessInfo?>? onFollower = null
+        Action<ProcessInfo?>? onFollower = null,
+        Action<IServiceCollection>? configureServices = null
     )
     {
         try
@@ -117,7 +118,18 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
                 database = await PeerDatabase.OpenAsync(options, OnFollower, cancellationToken);
                 await standby.CancelAsync();
-                var peer = await StartAsync(options with { Database = database?.Options }, port, log, directoryLock, database, cancellationToken);
+                var peer = await StartAsync(
+                    options with
+                    {
+                        Database = database?.Options,
+                    },
+                    port,
+                    log,
+                    directoryLock,
+                    database,
+                    configureServices,
+                    cancellationToken
+                );
                 peer._standbyShutdown = standby.DisposeAsync().AsTask();
                 return peer;
 
@@ -196,6 +208,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         LogSettings log,
         DataDirectoryLock directoryLock,
         PeerDatabase? database,
+        Action<IServiceCollection>? configureServices,
         CancellationToken cancellationToken
     )
     {
@@ -220,7 +233,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 options = options with { Pay = options.Pay with { Listen = (IPEndPoint)pay.LocalEndPoint! } };
             }
 
-            app = Build(options, api, log, token);
+            app = Build(options, api, log, token, configureServices);
             app.MapApi(token, options.Database?.Cluster is null ? TimeSpan.Zero : ForwardingLimits.LeaderWaitTimeout);
             app.MapDashboard();
             app.MapMcpEndpoint();
@@ -264,7 +277,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
     }
 
-    private static WebApplication Build(PeerOptions options, Socket api, LogSettings log, ApiToken token)
+    private static WebApplication Build(PeerOptions options, Socket api, LogSettings log, ApiToken token, Action<IServiceCollection>? configureServices)
     {
         // Set the propagator before any component captures the default.
         DistributedContextPropagator.Current = new TraceparentOnlyPropagator();
@@ -292,6 +305,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddMcpEndpoint();
         builder.Services.AddA2aEndpoint();
         builder.Services.AddAgentProtocol();
+        configureServices?.Invoke(builder.Services);
         var app = builder.Build();
 
         // Resolving the listener starts it. The listener is registered only if telemetry export is enabled.

@@ -12,7 +12,7 @@ public sealed record SwitchOptions
     /// <summary>This peer's identity key pair. The switch does not dispose it.</summary>
     public required KeyPair KeyPair { get; init; }
 
-    /// <summary>Returns whether to reject inbound and outbound connections with an authenticated peer (go-libp2p: ConnectionGater). Must be thread-safe.</summary>
+    /// <summary>A thread-safe predicate that rejects all connections with an authenticated peer (go-libp2p: ConnectionGater).</summary>
     public Func<PeerId, bool>? IsBlocked { get; init; }
 
     /// <summary>

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Contracts.Chain;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -42,6 +43,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
         {
             ["a tool"] = n => AskAsync<ActorKeys.Tools>(new ToolCommands.RegisterCapability("skill", $"skill-{n}", "Does something.", [])),
             ["a rating"] = n => AskAsync<ActorKeys.Reputation>(new ReputationCommands.Rate(Payee, null, null, n % 2 == 0 ? 1 : -1)),
+            ["a circle"] = n => AskAsync<ActorKeys.Circles>(new CircleCommands.Create($"circle-{n}")),
             ["a task"] = n => AskAsync<ActorKeys.Tasks>(new TaskCommands.Run(new TaskId($"task-{n}"), Task)),
             ["the end of a task"] = n => AskAsync<ActorKeys.Tasks>(new TaskCommands.Cancel(new TaskId($"waiting-{n}"))),
             ["a vote"] = n => AskAsync<ActorKeys.Matrix>(new MatrixCommands.Feedback($"{Payee}/tool-{n}", "something", 1)),

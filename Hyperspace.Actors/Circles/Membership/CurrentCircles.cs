@@ -39,7 +39,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory)
     }
 
     /// <summary>Returns a member's latest profile, or its profile at the time it joined.</summary>
-    public MemberProfile GetProfile(LocalCircle circle, CircleMember member) =>
+    public MemberProfile GetProfile(LocalCircle circle, AdmittedPeer member) =>
         MemberProfiles.Clean(_profiles.GetValueOrDefault((circle.Id, member.PeerId), member.Profile));
 
     /// <summary>Returns whether a peer is a member of a circle and is not blocked.</summary>

@@ -10,7 +10,7 @@ using static Hyperspace.Contracts.Wire.CircleEntry;
 namespace Hyperspace.Actors.Circles.Membership;
 
 /// <summary>A member of a circle, with the profile that it had when it joined.</summary>
-internal sealed record CircleMember(string PeerId, bool IsAdmin, MemberProfile Profile);
+internal sealed record AdmittedPeer(string PeerId, bool IsAdmin, MemberProfile Profile);
 
 /// <summary>
 /// A circle's membership log: a hash graph of signed entries. The members and the key depend only on the set of entries, not on their order of arrival. A
@@ -45,7 +45,7 @@ internal sealed class MembershipLog
     public int Count => _nodes.Count;
 
     /// <summary>The current members, in the order in which this log received their admissions.</summary>
-    public IReadOnlyList<CircleMember> Members => Current.Members;
+    public IReadOnlyList<AdmittedPeer> Members => Current.Members;
 
     /// <summary>The current key, or null if a member must rotate the key because no key was created after all removals.</summary>
     public byte[]? Key => Current.Key;
@@ -78,7 +78,7 @@ internal sealed class MembershipLog
     public bool Contains(string entryId) => _byId.ContainsKey(entryId);
 
     /// <summary>Returns a current member, or null if the peer is not a member.</summary>
-    public CircleMember? FindMember(string peerId) => Current.FindMember(peerId);
+    public AdmittedPeer? FindMember(string peerId) => Current.FindMember(peerId);
 
     /// <summary>Returns whether a peer is or was a member.</summary>
     public bool HasAdmitted(string peerId) => Current.HasAdmitted(peerId);
@@ -199,7 +199,7 @@ internal sealed class MembershipLog
 
         // Grants that are void because their author was removed concurrently, with the removal that caused it.
         private readonly Dictionary<Node, Node> _voided = [];
-        private readonly Dictionary<string, CircleMember> _members;
+        private readonly Dictionary<string, AdmittedPeer> _members;
 
         public View(Node[] nodes)
         {
@@ -221,7 +221,7 @@ internal sealed class MembershipLog
                 let admission = active.Where(grant => grant.GrantsMembership).MinBy(grant => grant.Envelope.Id, StringComparer.Ordinal)
                 where admission is not null
                 let profile = admission.Entry.Admit?.Profile ?? admission.Entry.Create?.Profile ?? new MemberProfile()
-                select new CircleMember(grants.Key, active.Exists(grant => grant.GrantsAdmin), profile),
+                select new AdmittedPeer(grants.Key, active.Exists(grant => grant.GrantsAdmin), profile),
             ];
             _members = Members.ToDictionary(member => member.PeerId);
             var removals = nodes.Where(node => node.IsRemoval).Reverse().ToList();
@@ -231,11 +231,11 @@ internal sealed class MembershipLog
             Key = (key?.Entry.Create?.Key ?? key?.Entry.Rotate)?.ToByteArray();
         }
 
-        public IReadOnlyList<CircleMember> Members { get; }
+        public IReadOnlyList<AdmittedPeer> Members { get; }
 
         public byte[]? Key { get; }
 
-        public CircleMember? FindMember(string peerId) => _members.GetValueOrDefault(peerId);
+        public AdmittedPeer? FindMember(string peerId) => _members.GetValueOrDefault(peerId);
 
         public bool HasAdmitted(string peerId) => _grants.Contains(peerId);
 

@@ -62,8 +62,8 @@ internal static class CircleCommand
                 // Only the ticket goes to stdout, so that a script can capture it.
                 Console.Error.WriteLine(
                     $"This ticket admits {(parsed.GetValue(reusable) ? "any number of peers" : "one peer")} until "
-                        + $"{invitation!["expiresAt"]!.GetValue<DateTimeOffset>().ToLocalTime():yyyy-MM-dd HH:mm}. Send it privately and keep this peer running.\n"
-                        + "On the other machine, run: hyperspace circle join TICKET"
+                        + $"{invitation!["expiresAt"]!.GetValue<DateTimeOffset>().ToLocalTime():yyyy-MM-dd HH:mm}.\n"
+                        + "Send it privately and keep this peer running. On the other machine, run: hyperspace circle join TICKET"
                 );
                 Print.Lines($"{invitation["ticket"]}");
             }
@@ -135,7 +135,8 @@ internal static class CircleCommand
                 ),
             (parsed, _) =>
                 Print.Lines(
-                    $"The default audience{(parsed.GetValue(folder) is { Length: > 0 } path ? $" in {Path.GetFullPath(path)}" : "")} is now '{parsed.GetValue(name)}'."
+                    $"The default audience is now '{parsed.GetValue(name)}'"
+                        + (parsed.GetValue(folder) is { Length: > 0 } path ? $" in {Path.GetFullPath(path)}." : ".")
                 )
         );
     }
