@@ -192,17 +192,20 @@ internal static class CircleCommand
             ? "New runs, lessons and shared notes go to its members."
             : $"To make it the default audience, run 'hyperspace circle use {circle["name"]}'.";
 
-    private static long ParseSeconds(string text) =>
-        text is [.. var number, 's' or 'm' or 'h' or 'd'] && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-            ? count
-                * (
-                    text[^1] switch
-                    {
-                        's' => 1L,
-                        'm' => 60,
-                        'h' => 3600,
-                        _ => 86_400,
-                    }
-                )
-            : throw CommandException.Usage($"--expires: invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d.");
+    private static long ParseSeconds(string text)
+    {
+        var unitSeconds = text.LastOrDefault() switch
+        {
+            's' => 1L,
+            'm' => 60,
+            'h' => 3600,
+            'd' => 86_400,
+            _ => 0,
+        };
+        return unitSeconds > 0
+            && int.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            && count * unitSeconds is > 0 and <= 366 * 86_400
+            ? count * unitSeconds
+            : throw CommandException.Usage($"--expires: invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d. The maximum is 366d.");
+    }
 }

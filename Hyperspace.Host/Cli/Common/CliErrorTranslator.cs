@@ -16,6 +16,11 @@ internal static partial class CliErrorTranslator
         new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["bridge.registerMCPServer"] = "tools import",
+            ["circle.create"] = "circle create",
+            ["circle.leave"] = "circle leave",
+            ["circle.list"] = "circle list",
+            ["circle.members"] = "circle members",
+            ["circle.promote"] = "circle promote",
             ["learning.context"] = "context",
             ["matrix.search"] = "matrix search",
             ["memory.export"] = "memory export --key",
