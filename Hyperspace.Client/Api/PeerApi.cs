@@ -27,6 +27,10 @@ public sealed record NodeDiagnose : IRequest<Diagnosis>;
 [Method("node.peers"), Repeatable]
 public sealed record NodePeers : IRequest<IReadOnlyList<ConnectedPeer>>;
 
+/// <summary>Lists the display names of this peer and of the members of its circles.</summary>
+[Method("node.names"), Repeatable]
+public sealed record NodeNames : IRequest<IReadOnlyList<PeerName>>;
+
 /// <summary>
 /// Lists a summary of each connected peer. Returns cached latencies without waiting for any peer, so this method is suitable for frequent polling.
 /// </summary>
@@ -101,6 +105,8 @@ public sealed record ReputationRate(
 
 /// <summary>A peer's identity and runtime statistics.</summary>
 /// <param name="PeerId">The libp2p peer ID.</param>
+/// <param name="DisplayName">The name that the members of the peer's circles see.</param>
+/// <param name="Circles">The names of the peer's circles.</param>
 /// <param name="WalletAddress">The address of the peer's wallet on EVM chains.</param>
 /// <param name="Secp256k1">The secp256k1 library that creates the wallet's signatures.</param>
 /// <param name="Listen">The multiaddrs that the peer listens on.</param>
@@ -116,6 +122,8 @@ public sealed record ReputationRate(
 /// <param name="Underway">The long-running operations in progress, such as the initial indexing of documents.</param>
 public sealed record PeerInfo(
     string PeerId,
+    string DisplayName,
+    IReadOnlyList<string> Circles,
     string WalletAddress,
     string Secp256k1,
     IReadOnlyList<string> Listen,
@@ -181,7 +189,23 @@ public sealed record Finding(string Part, string Severity, string Problem, strin
 /// <param name="LatencyMs">The ping round-trip time in milliseconds, or null if the peer did not respond.</param>
 /// <param name="Protocols">The libp2p protocols that the peer supports.</param>
 /// <param name="AgentVersion">The peer's program name and version.</param>
-public sealed record ConnectedPeer(string PeerId, IReadOnlyList<string> Addresses, double? LatencyMs, IReadOnlyList<string> Protocols, string? AgentVersion);
+/// <param name="DisplayName">The peer's display name, or null if the peer is in none of this peer's circles.</param>
+/// <param name="Relation">The peer's relation to this peer.</param>
+public sealed record ConnectedPeer(
+    string PeerId,
+    IReadOnlyList<string> Addresses,
+    double? LatencyMs,
+    IReadOnlyList<string> Protocols,
+    string? AgentVersion,
+    string? DisplayName,
+    [AllowedValues("member", "trusted", "stranger", "blocked")] string Relation
+);
+
+/// <summary>The name under which a peer is shown.</summary>
+/// <param name="PeerId">The peer ID.</param>
+/// <param name="Name">The peer's display name. If several peers chose the same name, the end of the peer ID is appended.</param>
+/// <param name="IsSelf">Whether the peer is this peer.</param>
+public sealed record PeerName(string PeerId, string Name, bool IsSelf);
 
 /// <summary>A summary of a connected peer.</summary>
 /// <param name="PeerId">The peer ID.</param>

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
@@ -19,6 +20,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class NodeMethods(
     PeerOptions options,
     PeerIdentity identity,
+    IPeerDirectory directory,
     ISwitch network,
     IPubSub pubSub,
     IContentRouting routing,
@@ -45,6 +47,7 @@ internal sealed class NodeMethods(
                 async (Dto.NodePeers _, CancellationToken ct) =>
                     (IReadOnlyList<Dto.ConnectedPeer>)await Task.WhenAll(network.ConnectedPeers.Select(peer => DescribeAsync(peer, ct)))
             ),
+            ApiMethod.Create((Dto.NodeNames _, CancellationToken _) => Task.FromResult(GetNames())),
             ApiMethod.Create((Dto.NodeNeighbours _, CancellationToken ct) => _neighbours.ListAsync(ct)),
             ApiMethod.Create(
                 async (Dto.NodeConnect request, CancellationToken ct) =>
@@ -66,6 +69,8 @@ internal sealed class NodeMethods(
         var counters = pubSub.Counters;
         return new Dto.PeerInfo(
             identity.PeerId.ToString(),
+            options.DisplayName,
+            ApiResults.MapAll(directory.Circles, circle => circle.Name),
             Hex.Encode(identity.Wallet.Address.Span),
             Secp256k1Wallet.Library,
             ApiResults.MapAll(network.ListenAddresses, a => a.WithPeer(identity.PeerId).ToString()),
@@ -82,6 +87,21 @@ internal sealed class NodeMethods(
         );
     }
 
+    // Members choose their own names, so a name that is not unique must not stand for a peer on its own.
+    private IReadOnlyList<Dto.PeerName> GetNames()
+    {
+        var self = identity.PeerId.ToString();
+        return
+        [
+            .. from id in directory.Circles.SelectMany(circle => circle.Members).Prepend(self).Distinct()
+            let name = directory.GetDisplayName(id)
+            where !string.IsNullOrEmpty(name)
+            group (Id: id, Name: name) by name.ToUpperInvariant() into namesakes
+            from peer in namesakes
+            select new Dto.PeerName(peer.Id, namesakes.Count() == 1 ? peer.Name : $"{peer.Name}…{peer.Id[^6..]}", peer.Id == self),
+        ];
+    }
+
     private async Task<Dto.ConnectedPeer> DescribeAsync(PeerId peer, CancellationToken cancellationToken)
     {
         var record = network.Find(peer);
@@ -90,7 +110,9 @@ internal sealed class NodeMethods(
             ApiResults.MapAll(record?.Addresses ?? [], a => a.ToString()),
             await MeasureLatencyAsync(peer, cancellationToken),
             [.. record?.Protocols ?? []],
-            record?.AgentVersion
+            record?.AgentVersion,
+            directory.GetDisplayName(peer.ToString()),
+            ApiResults.FormatEnum(directory.GetRelation(peer.ToString()))
         );
     }
 

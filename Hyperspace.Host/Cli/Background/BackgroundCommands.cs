@@ -109,7 +109,7 @@ internal static class BackgroundCommands
         };
         return new Command("connect", "Connect to another peer and save its address.") { address }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("node.connect", new() { ["multiaddr"] = parsed.GetValue(address) }, ct),
-            result => Console.Out.WriteLine($"Connected to {result!["peerId"]}.")
+            result => Console.Out.WriteLine($"Connected to {PeerNames.Annotate(result!["peerId"]!.GetValue<string>())}.")
         );
     }
 }

@@ -193,7 +193,8 @@ internal static class LedgerCommand
 
     private static void PrintSettlement(JsonNode settlement)
     {
-        Console.Out.WriteLine($"{settlement["round"]} of {settlement["peerId"]}{(settlement["published"]!.GetValue<bool>() ? "" : ", not published yet")}");
+        var author = PeerNames.Annotate($"{settlement["peerId"]}");
+        Console.Out.WriteLine($"{settlement["round"]} of {author}{(settlement["published"]!.GetValue<bool>() ? "" : ", not published yet")}");
         Print.Table(settlement["lines"], ["counterparty", "currency", "net", "position"]);
     }
 

@@ -33,6 +33,11 @@ internal static class StatusCommand
             info[name] = $"{component!["status"]}: {component["reason"]}";
         }
 
+        if (info["circles"] is JsonArray { Count: 0 })
+        {
+            info["circles"] = "none (run 'hyperspace circle create NAME' to share with your team)";
+        }
+
         var inProgress = info["underway"].Deserialize<IReadOnlyList<LongWork>>(ApiJson.Options)!;
         var findings = info["findings"]!.AsArray().Count;
         info.AsObject().Remove("underway");

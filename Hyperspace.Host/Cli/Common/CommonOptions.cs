@@ -91,7 +91,7 @@ internal static class CommonOptions
                 }
                 else
                 {
-                    print(parsed, result);
+                    await PeerNames.PrintAsync(client, result, () => print(parsed, result), cancellationToken);
                 }
 
                 return code;

@@ -38,11 +38,14 @@ internal static class Print
         var width = fields.Max(f => f.Name.Length);
         foreach (var (name, value) in fields)
         {
-            Console.Out.WriteLine($"{name.PadRight(width)}  {value}");
+            Console.Out.WriteLine($"{name.PadRight(width)}  {PeerNames.Annotate(value)}");
         }
     }
 
-    /// <summary>Prints selected fields of an array of objects as a table.</summary>
+    /// <summary>
+    /// Prints selected fields of an array of objects as a table. Display names replace peer IDs. ID columns are unchanged, so that their values can be copied,
+    /// and the names are added in a column of their own.
+    /// </summary>
     public static void Table(JsonNode? rows, IReadOnlyList<string> columns)
     {
         var array = rows?.AsArray() ?? [];
@@ -53,14 +56,17 @@ internal static class Print
         }
 
         var table = new Table().Border(TableBorder.Rounded);
-        foreach (var column in columns)
+        var names = array.Select(row => columns.Where(IsId).Select(c => PeerNames.FindOther(FormatValue(row![c]))).FirstOrDefault(n => n is not null)).ToList();
+        var hasNames = !columns.Contains("displayName") && names.Any(name => name is not null);
+        foreach (var column in hasNames ? columns.Prepend("peer") : columns)
         {
             table.AddColumn(new TableColumn(column) { NoWrap = IsId(column) });
         }
 
-        foreach (var row in array)
+        foreach (var (row, name) in array.Zip(names))
         {
-            table.AddRow([.. columns.Select(c => new Spectre.Console.Text(FormatCell(row![c])))]);
+            var cells = columns.Select(c => IsId(c) ? FormatValue(row![c]) : PeerNames.Replace(FormatValue(row![c])));
+            table.AddRow([.. (hasNames ? cells.Prepend(name ?? "") : cells).Select(cell => new Spectre.Console.Text(Shorten(cell)))]);
         }
 
         AnsiConsole.Write(table);
@@ -123,9 +129,5 @@ internal static class Print
             _ => EscapeLine(value.ToJsonString(JsonText.Plain)),
         };
 
-    private static string FormatCell(JsonNode? value)
-    {
-        var text = FormatValue(value);
-        return text.Length <= MaxCellLength ? text : text[..(MaxCellLength - 1)] + "…";
-    }
+    private static string Shorten(string text) => text.Length <= MaxCellLength ? text : text[..(MaxCellLength - 1)] + "…";
 }

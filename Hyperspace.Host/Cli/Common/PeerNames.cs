@@ -1,0 +1,46 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Common;
+
+/// <summary>Provides the display names of circle members to the command that is printing its result.</summary>
+internal static class PeerNames
+{
+    private const string PeerIdPrefix = "12D3KooW";
+    private static readonly AsyncLocal<IReadOnlyList<PeerName>?> Current = new();
+
+    /// <summary>Fetches the display names if a result contains a peer ID, and runs <paramref name="print"/> with those names.</summary>
+    public static async Task PrintAsync(ApiClient client, JsonNode? result, Action print, CancellationToken cancellationToken)
+    {
+        try
+        {
+            Current.Value =
+                result?.ToJsonString().Contains(PeerIdPrefix, StringComparison.Ordinal) == true
+                    ? (await client.CallAsync("node.names", null, cancellationToken)).Deserialize<IReadOnlyList<PeerName>>(ApiJson.Options)
+                    : null;
+        }
+        catch (CommandException)
+        {
+            // The command has succeeded, so its result is printed with IDs if the peer has stopped since or is an older version.
+            Current.Value = null;
+        }
+
+        print();
+    }
+
+    /// <summary>Returns the name of the other peer that a peer ID or a tool ID refers to, or null if the name is unknown.</summary>
+    public static string? FindOther(string id) => Find(id) is { IsSelf: false } peer ? peer.Name : null;
+
+    /// <summary>Replaces the peer ID in a peer ID or a tool ID with the peer's name, if the name is known.</summary>
+    public static string Replace(string id) => Find(id) is { } peer ? peer.Name + id[peer.PeerId.Length..] : id;
+
+    /// <summary>Appends the other peer's name to a peer ID or a tool ID, if the name is known.</summary>
+    public static string Annotate(string id) => FindOther(id) is { } name ? $"{id} ({name})" : id;
+
+    private static PeerName? Find(string id) =>
+        Current.Value?.FirstOrDefault(peer => id.StartsWith(peer.PeerId, StringComparison.Ordinal) && id[peer.PeerId.Length..] is "" or ['/', ..]);
+}
