@@ -16,6 +16,7 @@ using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
 using Hyperspace.Actors.Tasks.Routing;
@@ -68,6 +69,7 @@ public static class PeerExtensions
                 [Topics.Settlements] = SettlementRecords.Topic.CreateValidator(time),
             }
         );
+        services.AddSharedLog();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) => builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithTransport()

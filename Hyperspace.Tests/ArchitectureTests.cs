@@ -49,6 +49,7 @@ public partial class ArchitectureTests
         ["Replication"] = [],
         ["Transport"] = [],
         ["Circles"] = ["Replication"],
+        ["Sharing"] = ["Guard"],
         ["Chain"] = [],
         ["State"] = ["Guard"],
         ["Micropayments"] = ["Chain", "Replication"],

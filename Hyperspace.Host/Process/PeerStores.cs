@@ -8,6 +8,7 @@ using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
 using Hyperspace.Actors.Tools;
@@ -37,6 +38,7 @@ internal static class PeerStores
             ClusterStores.Manifest,
             TransportStores.Manifest,
             CirclesStores.Manifest,
+            SharingStores.Manifest,
             ChainStores.Manifest,
             StateStores.Manifest,
             MicropaymentsStores.Manifest,

@@ -43,7 +43,7 @@ public class PeerStoresTests
     [InlineData(
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json config.json challenge-key akka.pfx akka-clients.json database "
-            + "webhooks.json peers imported-runs threads circles.db prices.db matrix.db learning.db memory.db journal.db payments.db"
+            + "webhooks.json peers imported-runs threads circles.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
     )]
     [InlineData(
         DataFileUses.Export,

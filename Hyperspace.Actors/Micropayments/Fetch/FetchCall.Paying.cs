@@ -119,6 +119,7 @@ internal sealed partial class FetchCall
     private async Task<Reply<FetchResponse>> SendPaidAsync(Authorization authorization, bool isResend)
     {
         var signed = authorization.Signed;
+        services.Traffic?.RecordRequest(call.Method, call.Url, call.Body, hasPayment: true);
         var (response, failure) = await SendAsync(token => FetchClient.PayAsync(call, signed.Key, (signed.Header, signed.Credential), token))
             .ConfigureAwait(false);
         FetchFaults.Hit(FetchFaults.Answered);

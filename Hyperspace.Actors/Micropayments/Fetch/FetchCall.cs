@@ -73,6 +73,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
         for (var attempt = 1; ; attempt++)
         {
+            services.Traffic?.RecordRequest(call.Method, call.Url, call.Body, hasPayment: false);
             var (response, failure) = await SendAsync(token => services.Client.SendAsync(call, token)).ConfigureAwait(false);
             if (response is not { Status: 402 })
             {

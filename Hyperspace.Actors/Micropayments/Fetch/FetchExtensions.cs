@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
@@ -40,7 +41,10 @@ public static class FetchExtensions
                         resolver.GetService<TimeProvider>(),
                         static () => RandomNumberGenerator.GetBytes(32),
                         registry
-                    );
+                    )
+                    {
+                        Traffic = resolver.GetService<IHttpTrafficLog>(),
+                    };
                     return _ => ActorProps.Create(() => new FetchActor(services, resolver.GetService<IChains>(), timeouts));
                 },
                 _ => FetchActor.EntityId

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -29,6 +30,9 @@ internal sealed record FetchServices(
 )
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The log that lists outbound requests, or null for none.</summary>
+    public IHttpTrafficLog? Traffic { get; init; }
 
     /// <summary>Sends a message to a session and returns its reply, or a refusal on timeout.</summary>
     public Task<Reply<T>> AskSessionAsync<T>(ISessionMessage message)

@@ -1,9 +1,12 @@
+using Hyperspace.Actors.Access;
+
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
 /// Sells this peer's priced tools to HTTP clients. Tools are sold only if <c>PeerOptions.Pay</c> is set, and only after the tool subsystem has started.
 /// </summary>
-public sealed class ToolSales
+/// <param name="traffic">The log that counts the responses, or null for none.</param>
+public sealed class ToolSales(IHttpTrafficLog? traffic = null)
 {
     private volatile HttpToolSeller? _seller;
 
@@ -11,10 +14,13 @@ public sealed class ToolSales
     /// Serves an HTTP request that includes a payment. If the request has no payment, responds with the price. Canceling this method only stops the wait for
     /// the response. A paid call always runs to completion.
     /// </summary>
-    public Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken) =>
-        _seller is { } seller
+    public Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken)
+    {
+        traffic?.RecordSale();
+        return _seller is { } seller
             ? seller.ServeAsync(request, cancellationToken)
             : Task.FromResult(SaleResponses.Problem(503, "Not Ready", "This peer is still starting. Try again shortly."));
+    }
 
     /// <summary>Sets the seller that serves all subsequent requests.</summary>
     internal void SetSeller(HttpToolSeller seller) => _seller = seller;

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Sharing;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
@@ -27,6 +28,7 @@ internal static class ApiMethods
                 services.GetRequiredService<TimeProvider>()
             ).All(),
             .. new CircleMethods(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ISwitch>()).All(),
+            .. new SharedMethods(services.GetRequiredService<SharedLog>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. DashboardMethods.All(services),
             .. StateMethods.All(actors, services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ActorSystem>()),
             .. ToolMethods.All(actors, services.GetRequiredService<ActorSystem>()),

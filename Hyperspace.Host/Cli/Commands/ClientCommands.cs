@@ -21,6 +21,7 @@ internal static class ClientCommands
             StatusCommand.Create(),
             Peers(),
             .. CircleCommand.All(),
+            SharedCommand.Create(),
             .. ToolsCommand.All(),
             Discover(),
             Invoke(),
@@ -39,7 +40,7 @@ internal static class ClientCommands
     private static Command Peers() =>
         new Command("peers", "List connected peers.").WithApiCall(
             (_, client, ct) => client.CallAsync("node.peers", null, ct),
-            result => Print.Table(result, ["peerId", "latencyMs", "agentVersion", "addresses"])
+            result => Print.Table(result, ["displayName", "relation", "peerId", "latencyMs", "agentVersion", "addresses"])
         );
 
     private static Command Discover()

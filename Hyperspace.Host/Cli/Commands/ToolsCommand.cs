@@ -248,7 +248,8 @@ internal static class ToolsCommand
         );
     }
 
-    private static DateOnly? ParseDate(ArgumentResult argument)
+    /// <summary>Parses an option's value as a date.</summary>
+    internal static DateOnly? ParseDate(ArgumentResult argument)
     {
         if (DateOnly.TryParse(argument.Tokens[0].Value, CultureInfo.InvariantCulture, out var day))
         {

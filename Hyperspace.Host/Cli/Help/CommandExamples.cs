@@ -32,6 +32,8 @@ internal static class CommandExamples
         "circle share-results team on",
         "trust PEER_ID",
         "block PEER_ID",
+        "shared",
+        "shared --to public --since 2026-12-01",
         "discover 'search the documentation' --max-price 0.01",
         """invoke PEER_ID/docs-search '{"query":"channels"}'""",
         "tools list",

@@ -10,7 +10,7 @@ internal static class CommandGroups
     public static IReadOnlyList<(string Title, string[] Commands)> All { get; } =
     [
         ("Get started", ["demo", "start", "status", "stop", "dashboard", "mcp"]),
-        ("Circles and trust", ["circle", "trust", "block"]),
+        ("Circles and trust", ["circle", "trust", "block", "shared"]),
         ("Tools", ["discover", "invoke", "tools", "matrix"]),
         (
             "Memory and learning",

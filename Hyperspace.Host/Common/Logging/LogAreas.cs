@@ -16,6 +16,7 @@ internal static class LogAreas
         ("Hyperspace.Actors.Transport", "network"),
         ("Hyperspace.Actors.Replication", "network"),
         ("Hyperspace.Actors.Circles", "network"),
+        ("Hyperspace.Actors.Sharing", "network"),
         ("Hyperspace.Actors.Tools", "tools"),
         ("Hyperspace.Actors.State", "tools"),
         ("Hyperspace.Host.Endpoints.A2a", "tools"),

@@ -1,0 +1,125 @@
+using System.Globalization;
+using System.Text.Unicode;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Keys;
+
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>Describes signed records. Records that repeat have no ID and a constant text, so that they share one entry.</summary>
+internal static class RecordSummaries
+{
+    private const int MaxDepth = 4;
+
+    /// <summary>Returns one summary for each item in an envelope. An envelope of an unknown type is described by its type and its text fields.</summary>
+    /// <exception cref="InvalidProtocolBufferException">The envelope or its payload is malformed.</exception>
+    /// <exception cref="FormatException">The author's key is malformed.</exception>
+    public static IReadOnlyList<Summary> Describe(ReadOnlyMemory<byte> bytes, PeerId self)
+    {
+        var envelope = Envelope.Parser.ParseFrom(bytes.Span);
+        if (!PublicKey.FromProtobuf(envelope.Author.Span).PeerId.Equals(self))
+        {
+            return [new(SharedKinds.Sync, "Copy of another peer's record")];
+        }
+
+        string GetId() => SignedEnvelope.OpenAnyAudience(bytes, null, out _)?.Id ?? "";
+        var payload = envelope.Payload;
+        return envelope.Type switch
+        {
+            EnvelopeTypes.Trajectory => [DescribeRun(Trajectory.Parser.ParseFrom(payload), GetId())],
+            EnvelopeTypes.PlaybookDelta => DescribeLessons(PlaybookDelta.Parser.ParseFrom(payload)),
+            EnvelopeTypes.ExemplarCredits =>
+            [
+                Summary.FromNames(SharedKinds.Vote, $"Usage counts of example runs for {ExemplarCredits.Parser.ParseFrom(payload).TaskType}"),
+            ],
+            EnvelopeTypes.Memory => MemoryItem.Parser.ParseFrom(payload).Open is { } note
+                ? [Summary.FromContent(SharedKinds.Note, note.Text, GetId())]
+                : [new(SharedKinds.Note, "Encrypted note, which the recipient cannot read")],
+            EnvelopeTypes.MemoryForget or EnvelopeTypes.MemoryReplace => [new(SharedKinds.Retraction, "Deletion or replacement of notes")],
+            EnvelopeTypes.Capabilities => [DescribeTools(CapabilityRecord.Parser.ParseFrom(payload))],
+            EnvelopeTypes.MatrixVotes => [.. MatrixVotes.Parser.ParseFrom(payload).Votes.Select(DescribeVote)],
+            EnvelopeTypes.MatrixDelta => [new(SharedKinds.Vote, "Success and failure counts of tools")],
+            EnvelopeTypes.Rating => [DescribeRating(Rating.Parser.ParseFrom(payload))],
+            EnvelopeTypes.Settlement => [new(SharedKinds.Payment, "Settlement: the net amounts between this peer and its counterparties")],
+            EnvelopeTypes.TaskOffer => [DescribeOffer(TaskOffer.Parser.ParseFrom(payload))],
+            _ => [Summary.FromContent(SharedKinds.Record, $"{envelope.Type}: {string.Join(", ", FindText(payload, MaxDepth))}", GetId())],
+        };
+    }
+
+    /// <summary>Formats an amount in micro-units, followed by its currency.</summary>
+    public static string FormatAmount(ulong microUnits, string currency) =>
+        string.Create(CultureInfo.InvariantCulture, $"{microUnits / (decimal)Amount.Scale:0.######} {currency}");
+
+    private static Summary DescribeRun(Trajectory run, string id)
+    {
+        var steps = string.Join(", ", run.Steps.Select(step => step.Name[(step.Name.LastIndexOf('/') + 1)..]));
+        var text = string.Create(CultureInfo.InvariantCulture, $"{run.TaskType}, reward {run.Reward:0.##}: {run.Input} [{steps}] {run.Output}");
+        return Summary.FromContent(SharedKinds.Run, text, id);
+    }
+
+    private static List<Summary> DescribeLessons(PlaybookDelta delta) =>
+        [
+            .. delta.Bullets.Select(bullet => Summary.FromContent(SharedKinds.Lesson, $"{delta.TaskType}: {bullet.Text}")),
+            .. delta.Tombstones.Select(tombstone => Summary.FromNames(SharedKinds.Retraction, $"Pruned lesson of {delta.TaskType}", tombstone.BulletId)),
+        ];
+
+    private static Summary DescribeTools(CapabilityRecord record)
+    {
+        var names = record.Tools.Select(tool => tool.Name).Concat(record.Others.Select(other => other.Name)).DefaultIfEmpty("none");
+        return Summary.FromNames(SharedKinds.Tool, $"Addresses, wallet address and tool descriptions: {string.Join(", ", names)}");
+    }
+
+    private static Summary DescribeVote(MatrixVote vote) =>
+        Summary.FromContent(SharedKinds.Vote, $"Vote {(vote.Vote < 0 ? "against" : "for")} {vote.Capability} {vote.Query}");
+
+    private static Summary DescribeRating(Rating rating)
+    {
+        var signed = Envelope.Parser.ParseFrom(rating.Receipt);
+        var receipt = ServiceReceipt.Parser.ParseFrom(signed.Payload);
+        var tool = $"{PublicKey.FromProtobuf(signed.Author.Span).PeerId}/{receipt.Tool}";
+        var text = $"{(rating.Value < 0 ? "Negative" : "Positive")} rating of {tool}, with a receipt for {FormatAmount(receipt.AmountMicro, receipt.Currency)}";
+        return Summary.FromNames(SharedKinds.Rating, text);
+    }
+
+    private static Summary DescribeOffer(TaskOffer offer) =>
+        Summary.FromNames(SharedKinds.Task, $"Offer of a {offer.TaskType} task with a budget of {FormatAmount(offer.BudgetMicro, offer.Currency)}");
+
+    // Keys, hashes and ciphertext are not valid text, so they are skipped.
+    private static List<string> FindText(ByteString message, int depth)
+    {
+        var found = new List<string>();
+        try
+        {
+            using var input = message.CreateCodedInput();
+            for (var tag = input.ReadTag(); tag != 0; tag = input.ReadTag())
+            {
+                if (WireFormat.GetTagWireType(tag) != WireFormat.WireType.LengthDelimited)
+                {
+                    input.SkipLastField();
+                }
+                else if (input.ReadBytes() is var field && IsText(field.Span))
+                {
+                    found.Add(field.ToStringUtf8());
+                }
+                else if (depth > 1)
+                {
+                    found.AddRange(FindText(field, depth - 1));
+                }
+            }
+
+            return found;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            // The field holds binary data, not a nested message.
+            return [];
+        }
+    }
+
+    private static bool IsText(ReadOnlySpan<byte> bytes) =>
+        bytes is [>= (byte)' ', ..] && Utf8.IsValid(bytes) && !bytes.ContainsAnyInRange((byte)0, (byte)8) && !bytes.ContainsAnyInRange((byte)14, (byte)31);
+}

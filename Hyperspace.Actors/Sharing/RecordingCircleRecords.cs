@@ -1,0 +1,21 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Identity;
+
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>Adds the records that this peer publishes to its circles to the <see cref="SharedLog"/>.</summary>
+internal sealed class RecordingCircleRecords(ICircleRecords inner, IPeerDirectory directory, SharedLog log) : ICircleRecords
+{
+    public Task<int> PublishAsync(SignedEnvelope record)
+    {
+        if (directory.FindCircle(record.Audience) is { } circle)
+        {
+            log.Record(new Route(Medium.Circle, record.Type, Recipient.ForCircle(circle.Name)), record.Bytes.Span);
+        }
+
+        return inner.PublishAsync(record);
+    }
+
+    public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
+        inner.Subscribe(consumer, types, handler);
+}

@@ -1,0 +1,46 @@
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>Describes messages that were only counted.</summary>
+internal static class RouteSummaries
+{
+    private const string Unlisted = "too many to list individually";
+
+    /// <summary>Returns the summary for all counted messages of a route.</summary>
+    public static Summary Describe(Route route) =>
+        route.Medium switch
+        {
+            Medium.Gossip when route.Name == Topics.Memory => new(SharedKinds.Sync, "Announcement that this peer stores note replicas"),
+            Medium.Gossip => Summary.FromContent(SharedKinds.Message, $"Messages on {route.Name}, {Unlisted}"),
+            Medium.Subscription when route.Name.StartsWith(MessageSummaries.ReservedTopics, StringComparison.Ordinal) => Summary.FromNames(
+                SharedKinds.Subscription,
+                route.Name
+            ),
+            Medium.Subscription => Summary.FromContent(SharedKinds.Subscription, route.Name),
+            Medium.Circle => new(SharedKinds.Record, $"Records of type {route.Name}, {Unlisted}"),
+            Medium.DhtValue => new(SharedKinds.Record, $"DHT records, {Unlisted}"),
+            Medium.DhtProvide => new(SharedKinds.Sync, "DHT announcement of the hash of a public tool's name or tag", route.Name),
+            Medium.DhtSearch => new(SharedKinds.Search, "DHT search for tools by hash", route.Name),
+            Medium.DhtLookup => new(SharedKinds.Sync, "DHT lookup of a peer's addresses or tools"),
+            Medium.Request => DescribeRequest(route.Name),
+            Medium.Response when route.Name is RpcMethods.ToolInvoke or RpcMethods.ToolStream => new(SharedKinds.Result, $"Tool results, {Unlisted}"),
+            Medium.Response => new(SharedKinds.Sync, $"Response to {route.Name}"),
+            Medium.HttpSale => new(SharedKinds.Result, "Prices and results of tools that are sold over HTTP"),
+            _ => Summary.FromContent(SharedKinds.Fetch, $"{route.Name}, {Unlisted}"),
+        };
+
+    private static Summary DescribeRequest(string method) =>
+        method switch
+        {
+            RpcMethods.ToolInvoke or RpcMethods.ToolStream => new(SharedKinds.Call, $"Tool calls, {Unlisted}"),
+            RpcMethods.MemoryPut => new(SharedKinds.Note, $"Note replicas, {Unlisted}"),
+            RpcMethods.MemoryRecall => new(SharedKinds.Search, "Note search by hashes of the search terms"),
+            RpcMethods.ToolStreamPay or RpcMethods.ChannelVoucher => new(SharedKinds.Payment, "Vouchers"),
+            RpcMethods.ChannelOpen or RpcMethods.ChannelTopUp => new(SharedKinds.Payment, "Channel deposits"),
+            RpcMethods.ChannelClose => new(SharedKinds.Payment, "Request to close a channel"),
+            RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),
+            RpcMethods.TaskCancel => new(SharedKinds.Task, "Task cancellation"),
+            _ => new(SharedKinds.Sync, $"Request {method}"),
+        };
+}

@@ -1,0 +1,174 @@
+using System.Runtime.InteropServices;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
+using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>
+/// Lists the data that has left this peer. A sender only increments a counter or copies its message. Parsing, redaction and disk access happen later, in
+/// batches. This type is thread-safe.
+/// </summary>
+public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
+{
+    private readonly Lock _pendingGate = new();
+    private readonly Lock _storeGate = new();
+    private readonly SharedLogStore _store;
+    private readonly PeerId _self;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly ITimer _timer;
+    private Batch _pending = new();
+    private bool _isDisposed;
+
+    internal SharedLog(SharedLogStore store, PeerId self, TimeProvider time, ILogger logger)
+    {
+        (_store, _self, _time, _logger) = (store, self, time, logger);
+        _timer = time.CreateTimer(_ => Flush(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Returns the matching entries, newest first, including those that were not written yet.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    public IReadOnlyList<SharedEntry> List(SharedFilter filter)
+    {
+        lock (_storeGate)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            Flush();
+            try
+            {
+                return _store.List(filter);
+            }
+            catch (Exception e) when (e is SqliteException or UnauthorizedAccessException)
+            {
+                throw new IOException(e.Message, e);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public void RecordRequest(string method, Uri url, ReadOnlyMemory<byte> body, bool hasPayment)
+    {
+        var name = $"{method} {url.AbsolutePath}{(url.Query.Length > 0 ? "?…" : "")}";
+        Record(new Route(hasPayment ? Medium.HttpPayment : Medium.HttpRequest, name, Recipient.ForUrl(url.GetOrigin())), body.Span);
+    }
+
+    /// <inheritdoc/>
+    public void RecordSale() => Count(new Route(Medium.HttpSale, "", Recipient.ForUrl("HTTP clients")));
+
+    /// <summary>Writes the pending entries and closes the file.</summary>
+    public void Dispose()
+    {
+        lock (_storeGate)
+        {
+            Flush();
+            lock (_pendingGate)
+            {
+                _isDisposed = true;
+                _timer.Dispose();
+            }
+
+            _store.Dispose();
+        }
+    }
+
+    /// <summary>Counts a message without looking at its content.</summary>
+    internal void Count(Route route) => Add(route, 0, [], []);
+
+    /// <summary>Records a message with its content. Beyond the limits of one write, the message is only counted.</summary>
+    internal void Record(Route route, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> request = default) =>
+        Add(route, route.Medium is Medium.Gossip or Medium.Circle ? SharingLimits.MaxRecordsPerWrite : SharingLimits.MaxCallsPerWrite, payload, request);
+
+    private void Add(Route route, int maxListed, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> request)
+    {
+        var now = _time.GetUtcNow();
+        lock (_pendingGate)
+        {
+            if (_isDisposed)
+            {
+                return;
+            }
+
+            var batch = _pending;
+            if (batch.Counters.Count >= SharingLimits.MaxPendingCounters && !batch.Counters.ContainsKey(route))
+            {
+                (route, maxListed) = (new Route(route.Medium, "", route.To with { Name = "various" }), 0);
+            }
+
+            ref var counter = ref CollectionsMarshal.GetValueRefOrAddDefault(batch.Counters, route, out _);
+            if (counter.Listed < maxListed && batch.Bytes + payload.Length + request.Length <= SharingLimits.MaxPendingBytes)
+            {
+                counter.Listed++;
+                batch.Bytes += payload.Length + request.Length;
+                batch.Messages.Add(new OutboundMessage(route, now, payload.ToArray(), request.ToArray()));
+            }
+            else
+            {
+                (counter.FirstAt, counter.At) = (counter.Unlisted++ == 0 ? now : counter.FirstAt, now);
+            }
+
+            var isUrgent = maxListed > 0 || batch.Counters.Count > SharingLimits.MaxPendingCounters / 2;
+            var delay = isUrgent ? SharingLimits.ContentWriteDelay : SharingLimits.CounterWriteDelay;
+            if (delay < batch.WriteDelay)
+            {
+                batch.WriteDelay = delay;
+                _timer.Change(delay, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    private void Flush()
+    {
+        lock (_storeGate)
+        {
+            Batch batch;
+            lock (_pendingGate)
+            {
+                (batch, _pending) = (_pending, new Batch());
+            }
+
+            if (batch.Counters.Count == 0)
+            {
+                return;
+            }
+
+            try
+            {
+                _store.Add(ToEntries(batch));
+            }
+            catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
+            {
+                LogWriteFailed(_logger, SharedLogStore.FileName, batch.Counters.Values.Sum(counter => counter.Listed + counter.Unlisted), e.Message);
+            }
+        }
+    }
+
+    private List<SharedEntry> ToEntries(Batch batch) =>
+        [
+            .. from message in batch.Messages
+            from summary in MessageSummaries.Describe(message, _self)
+            select new SharedEntry(summary.Kind, message.Route.To, summary.Id, summary.Text, message.At, message.At, 1),
+            .. from pair in batch.Counters
+            where pair.Value.Unlisted > 0
+            let summary = RouteSummaries.Describe(pair.Key)
+            select new SharedEntry(summary.Kind, pair.Key.To, summary.Id, summary.Text, pair.Value.FirstAt, pair.Value.At, pair.Value.Unlisted),
+        ];
+
+    [LoggerMessage(EventId = 3701, Level = LogLevel.Warning, Message = "Failed to write {File}, so 'hyperspace shared' omits {Count} messages: {Error}")]
+    private static partial void LogWriteFailed(ILogger logger, string file, long count, string error);
+
+    private record struct Counter(int Listed, long Unlisted, DateTimeOffset FirstAt, DateTimeOffset At);
+
+    private sealed class Batch
+    {
+        public Dictionary<Route, Counter> Counters { get; } = [];
+
+        public List<OutboundMessage> Messages { get; } = [];
+
+        public long Bytes { get; set; }
+
+        public TimeSpan WriteDelay { get; set; } = TimeSpan.MaxValue;
+    }
+}

@@ -1,0 +1,40 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Libp2p.ContentRouting;
+using Hyperspace.Libp2p.PubSub;
+using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>Extension methods that record the data that leaves a peer.</summary>
+public static class SharingExtensions
+{
+    /// <summary>
+    /// Registers <see cref="SharedLog"/> and wraps the services through which data leaves the peer, so that every feature is recorded without calling the log.
+    /// Call this method after registering the network and the circles.
+    /// </summary>
+    public static IServiceCollection AddSharedLog(this IServiceCollection services) =>
+        services
+            .AddSingleton(s => new SharedLog(
+                new SharedLogStore(Path.Combine(s.GetRequiredService<PeerOptions>().DataDirectory, SharedLogStore.FileName)),
+                s.GetRequiredService<PeerIdentity>().PeerId,
+                s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<ILogger<SharedLog>>()
+            ))
+            .AddSingleton<IHttpTrafficLog>(s => s.GetRequiredService<SharedLog>())
+            .Decorate<IRpc>((inner, log, _) => new RecordingRpc(inner, log))
+            .Decorate<IPubSub>((inner, log, _) => new RecordingPubSub(inner, log))
+            .Decorate<IContentRouting>((inner, log, _) => new RecordingContentRouting(inner, log))
+            .Decorate<ICircleRecords>((inner, log, s) => new RecordingCircleRecords(inner, s.GetRequiredService<IPeerDirectory>(), log));
+
+    private static IServiceCollection Decorate<T>(this IServiceCollection services, Func<T, SharedLog, IServiceProvider, T> decorate)
+        where T : class
+    {
+        var create = services.First(service => service.ServiceType == typeof(T)).ImplementationFactory!;
+        return services.Replace(ServiceDescriptor.Singleton(s => decorate((T)create(s), s.GetRequiredService<SharedLog>(), s)));
+    }
+}

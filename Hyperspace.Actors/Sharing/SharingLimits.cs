@@ -1,0 +1,29 @@
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>Limits for the list of data that has left this peer.</summary>
+internal static class SharingLimits
+{
+    /// <summary>The maximum number of entries of one kind. The oldest are deleted first, so one kind never evicts another.</summary>
+    public const int MaxEntriesPerKind = 5_000;
+
+    /// <summary>The maximum length of an entry's summary, in characters.</summary>
+    public const int MaxSummaryLength = 240;
+
+    /// <summary>The maximum number of RPC messages per method and peer that one write lists individually. Further messages are only counted.</summary>
+    public const int MaxCallsPerWrite = 32;
+
+    /// <summary>The maximum number of records per topic or circle that one write lists individually. Further records are only counted.</summary>
+    public const int MaxRecordsPerWrite = 1_000;
+
+    /// <summary>The maximum total size of the messages that wait to be summarized. Further messages are only counted.</summary>
+    public const int MaxPendingBytes = 16 * 1024 * 1024;
+
+    /// <summary>The maximum number of counters that wait to be written. Further traffic is counted without its recipient.</summary>
+    public const int MaxPendingCounters = 4_096;
+
+    /// <summary>The maximum time until a message with content is written to disk.</summary>
+    public static readonly TimeSpan ContentWriteDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>The maximum time until a counter is written to disk. The delay is long, so that an idle peer rarely writes.</summary>
+    public static readonly TimeSpan CounterWriteDelay = TimeSpan.FromMinutes(5);
+}

@@ -1,0 +1,10 @@
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>Declares the file that lists the data that has left this peer.</summary>
+public static class SharingStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest => new(new DataFile(SharedLogStore.FileName, DataFileUses.Backup, DataFileKind.Database));
+}
