@@ -351,6 +351,45 @@ class ChannelTransfer(Record):
     """The reason that the transfer failed or is delayed. After a failure, any refunded amount remains in the wallet."""
 
 
+class Circle(Record):
+    """A private group of peers."""
+
+    name: str
+    """The circle's name on this peer."""
+    role: str
+    """This peer's role: "admin", "member" or "removed"."""
+    members: int
+    """The number of members, including this peer."""
+    is_default: bool
+    """Whether text goes to this circle by default."""
+    share_results: bool
+    """Whether the runs that agents report over MCP include tool results."""
+    folders: List[str]
+    """The project folders that use this circle by default."""
+
+
+class CircleInvitation(Record):
+    """An invitation to a circle."""
+
+    ticket: str
+    """The secret to pass to circle.join. It contains this peer's addresses."""
+    expires_at: str
+    """The time at which the ticket expires."""
+
+
+class CircleMember(Record):
+    """A member of a circle."""
+
+    peer_id: str
+    """The member's peer ID."""
+    display_name: str
+    """The name that the member chose. It is not unique."""
+    role: str
+    """"admin" or "member"."""
+    status: str
+    """"this peer", "online", "offline" or "blocked"."""
+
+
 class ConnectedPeer(Record):
     """A connected peer."""
 
@@ -364,6 +403,10 @@ class ConnectedPeer(Record):
     """The libp2p protocols that the peer supports."""
     agent_version: Optional[str]
     """The peer's program name and version."""
+    display_name: Optional[str]
+    """The peer's display name, or null if the peer is in none of this peer's circles."""
+    relation: Literal["member", "trusted", "stranger", "blocked"]
+    """The peer's relation to this peer."""
 
 
 class Credit(Record):
@@ -392,6 +435,15 @@ class DashboardAddress(Record):
     """The link. The first person to open it gets full access to this API."""
     expires_at: str
     """The time at which the link expires."""
+
+
+class DefaultAudience(Record):
+    """The default audience for text."""
+
+    audience: str
+    """A circle's name, or "private". Pass it as the "audience" parameter of other methods."""
+    share_results: bool
+    """Whether the runs that agents report over MCP include tool results."""
 
 
 class Diagnosis(Record):
@@ -813,6 +865,10 @@ class PeerInfo(Record):
 
     peer_id: str
     """The libp2p peer ID."""
+    display_name: str
+    """The name that the members of the peer's circles see."""
+    circles: List[str]
+    """The names of the peer's circles."""
     wallet_address: str
     """The address of the peer's wallet on EVM chains."""
     secp256k1: str
@@ -839,6 +895,17 @@ class PeerInfo(Record):
     """The operating system's process ID."""
     underway: List[LongWork]
     """The long-running operations in progress, such as the initial indexing of documents."""
+
+
+class PeerName(Record):
+    """The name under which a peer is shown."""
+
+    peer_id: str
+    """The peer ID."""
+    name: str
+    """The peer's display name. If several peers chose the same name, the end of the peer ID is appended."""
+    is_self: bool
+    """Whether the peer is this peer."""
 
 
 class PeerReputation(Record):
@@ -1120,6 +1187,27 @@ class Settlements(Record):
     """A comparison for each pair of peers that list each other as counterparties."""
 
 
+class SharedItem(Record):
+    """Data that has left this peer."""
+
+    at: str
+    """The time of the latest message."""
+    kind: str
+    """The kind of data, as listed for the "kind" parameter of shared.list. "record" is a signed record of any other type."""
+    recipient_type: Literal["public", "circle", "peer", "url"]
+    """The type of the recipient."""
+    recipient: str
+    """"public", the circle's name, the peer ID or the server's origin."""
+    id: Optional[str]
+    """The ID of the record or request, or null if the entry has none."""
+    summary: str
+    """The start of the content, or a description. Recognized secrets are masked in the summary, even if they were sent."""
+    count: int
+    """The number of messages."""
+    first_at: str
+    """The time of the first message."""
+
+
 class SkippedEvents(Record):
     """The number of journal events of one type that were skipped because this software version does not recognize the type."""
 
@@ -1359,6 +1447,15 @@ class TraceStep(Record):
     """The output of the operation."""
 
 
+class TrustSetting(Record):
+    """A peer that is trusted or blocked individually."""
+
+    peer_id: str
+    """The peer ID."""
+    relation: str
+    """"trusted" or "blocked"."""
+
+
 class _TaskPlanInputRequired(TypedDict):
     steps: Sequence[Union[TaskStepInput, Record]]
 
@@ -1424,6 +1521,13 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "bridge.agentCard",
         "bridge.announceA2AAgent",
         "bridge.registerMCPServer",
+        "circle.configure",
+        "circle.getDefault",
+        "circle.join",
+        "circle.list",
+        "circle.members",
+        "circle.promote",
+        "circle.setDefault",
         "gossip.subscribe",
         "gossip.unsubscribe",
         "guard.check",
@@ -1457,6 +1561,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "node.diagnose",
         "node.health",
         "node.info",
+        "node.names",
         "node.neighbours",
         "node.peers",
         "node.stop",
@@ -1474,6 +1579,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "selfImproving.get",
         "selfImproving.preview",
         "selfImproving.query",
+        "shared.list",
         "state.end",
         "state.get",
         "state.list",
@@ -1482,6 +1588,8 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "tool.price",
         "tool.register",
         "tool.unregister",
+        "trust.list",
+        "trust.set",
     }
 )
 """The methods that are safe to retry after a lost response."""

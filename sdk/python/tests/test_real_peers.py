@@ -68,7 +68,7 @@ def eventually(probe: Callable[[], T], description: str) -> T:
 
 @unittest.skipUnless(PROGRAM, "HYPERSPACE_PROGRAM is not set.")
 class RealPeers(unittest.TestCase):
-    """Runs a provider and a second peer that bootstraps from it."""
+    """Runs a provider and a second peer that bootstraps from it and joins its circle."""
 
     directory: TemporaryDirectory[str]
     provider: SyncHAPClient
@@ -86,6 +86,8 @@ class RealPeers(unittest.TestCase):
         cls.addClassCleanup(cls.provider.close)
         cls.peer = cls.start("peer", *NO_TOOLS, "--bootstrap", cls.provider.node.info().listen[0])
         cls.addClassCleanup(cls.peer.close)
+        cls.provider.circle.create("team")
+        cls.peer.circle.join(cls.provider.circle.invite("team").ticket)
         tools = ThreadingHTTPServer(("127.0.0.1", 0), Tool)
         serving = Thread(target=tools.serve_forever, args=(0.01,))
         serving.start()
@@ -129,6 +131,12 @@ class RealPeers(unittest.TestCase):
             names = self.run_sample(text[text.index("from hap_sdk import") : text.index("# Install and join")], "fresh")
             # Check only that the local tool ran. Its success depends on access to github.com.
             self.assertEqual([own], [step.name for step in names["session"].trace])
+
+    def test_data_for_the_circle_is_listed(self) -> None:
+        self.assertEqual(["online", "this peer"], sorted(member.status for member in self.peer.circle.members("team")))
+        self.assertEqual([], self.peer.trust.list())
+        self.peer.memory.store("Deploy on Tuesdays.", shared=True)
+        self.assertEqual(["Deploy on Tuesdays."], [item.summary for item in self.peer.shared.list(kind="note", to="team")])
 
     def test_documentation_samples_run(self) -> None:
         self.find("code-review")

@@ -52,6 +52,17 @@ export const methods = {
   "bridge.announceA2AAgent": true,
   "bridge.registerMCPServer": true,
   "bridge.settleMPP": "idempotencyKey",
+  "circle.configure": true,
+  "circle.create": false,
+  "circle.getDefault": true,
+  "circle.invite": false,
+  "circle.join": true,
+  "circle.leave": false,
+  "circle.list": true,
+  "circle.members": true,
+  "circle.promote": true,
+  "circle.remove": false,
+  "circle.setDefault": true,
   "dashboard.link": false,
   "gossip.publish": false,
   "gossip.subscribe": true,
@@ -97,6 +108,7 @@ export const methods = {
   "node.diagnose": true,
   "node.health": true,
   "node.info": true,
+  "node.names": true,
   "node.neighbours": true,
   "node.peers": true,
   "node.stop": true,
@@ -119,6 +131,7 @@ export const methods = {
   "selfImproving.preview": true,
   "selfImproving.query": true,
   "selfImproving.recordTrajectory": false,
+  "shared.list": true,
   "state.begin": "idempotencyKey",
   "state.end": true,
   "state.get": true,
@@ -130,6 +143,8 @@ export const methods = {
   "tool.register": true,
   "tool.stream": false,
   "tool.unregister": true,
+  "trust.list": true,
+  "trust.set": true,
 } as const
 
 /** The name of an API method. */
@@ -146,6 +161,30 @@ export interface Api {
     registerMCPServer(params: BridgeRegisterMCPServerParams, options?: CallOptions): Promise<BridgedTools>
     /** Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response. If the url parameter is set, that URL is requested. Otherwise, this method resends the session's last request that required a payment but was not paid. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget. */
     settleMPP(params: BridgeSettleMPPParams, options?: CallOptions): Promise<Fetched>
+  }
+  circle: {
+    /** Changes this peer's settings for a circle. */
+    configure(params: CircleConfigureParams, options?: CallOptions): Promise<Circle>
+    /** Creates a circle, which is a private group of peers. This peer is its first admin. A peer's first circle is its default audience. */
+    create(params: CircleCreateParams, options?: CallOptions): Promise<Circle>
+    /** Returns the default audience for text. */
+    getDefault(params?: CircleGetDefaultParams, options?: CallOptions): Promise<DefaultAudience>
+    /** Issues a ticket that admits a peer to a circle. Only admins can invite. This peer must be running when the ticket is used. */
+    invite(params: CircleInviteParams, options?: CallOptions): Promise<CircleInvitation>
+    /** Joins a circle with a ticket. Returns when this peer is a member. */
+    join(params: CircleJoinParams, options?: CallOptions): Promise<Circle>
+    /** Leaves a circle, and returns the remaining circles. The last admin must promote another member first. */
+    leave(params: CircleLeaveParams, options?: CallOptions): Promise<Circle[]>
+    /** Lists this peer's circles. */
+    list(params?: Record<string, never>, options?: CallOptions): Promise<Circle[]>
+    /** Lists the members of a circle. */
+    members(params: CircleMembersParams, options?: CallOptions): Promise<CircleMember[]>
+    /** Makes a member an admin, who can invite, remove and promote members. Only admins can promote. */
+    promote(params: CirclePromoteParams, options?: CallOptions): Promise<Circle>
+    /** Removes a member and rotates the circle's key. The peer keeps the records that it has already received. Only admins can remove. */
+    remove(params: CircleRemoveParams, options?: CallOptions): Promise<Circle>
+    /** Sets the default audience for runs, lessons and shared notes, and returns all circles. */
+    setDefault(params: CircleSetDefaultParams, options?: CallOptions): Promise<Circle[]>
   }
   dashboard: {
     /** Creates a sign-in link that opens the dashboard in a browser on this machine. The link can be used once and expires after two minutes. The dashboard session lasts twelve hours. */
@@ -256,6 +295,8 @@ export interface Api {
     health(params?: Record<string, never>, options?: CallOptions): Promise<Health>
     /** Returns this peer's identity, addresses and runtime statistics. */
     info(params?: Record<string, never>, options?: CallOptions): Promise<PeerInfo>
+    /** Lists the display names of this peer and of the members of its circles. */
+    names(params?: Record<string, never>, options?: CallOptions): Promise<PeerName[]>
     /** Lists a summary of each connected peer. Returns cached latencies without waiting for any peer, so this method is suitable for frequent polling. */
     neighbours(params?: Record<string, never>, options?: CallOptions): Promise<Neighbour[]>
     /** Lists the connected peers. */
@@ -309,6 +350,10 @@ export interface Api {
     /** Records a run (trajectory) and gossips it to every peer that follows the run's task type. */
     recordTrajectory(params: SelfImprovingRecordTrajectoryParams, options?: CallOptions): Promise<RecordedRun>
   }
+  shared: {
+    /** Lists the data that has left this peer and its recipients, newest first. Repeated messages share one entry. */
+    list(params?: SharedListParams, options?: CallOptions): Promise<SharedItem[]>
+  }
   state: {
     /** Starts a session with a budget. */
     begin(params: StateBeginParams, options?: CallOptions): Promise<Session>
@@ -334,6 +379,12 @@ export interface Api {
     stream(params: ToolStreamParams, options?: CallOptions): Promise<StreamResult>
     /** Unregisters a tool of this peer and withdraws it from the network. */
     unregister(params: ToolUnregisterParams, options?: CallOptions): Promise<ToolName>
+  }
+  trust: {
+    /** Lists the peers that are trusted or blocked individually. */
+    list(params?: Record<string, never>, options?: CallOptions): Promise<TrustSetting[]>
+    /** Trusts or blocks a single peer, or resets it to a stranger. */
+    set(params: TrustSetParams, options?: CallOptions): Promise<TrustSetting[]>
   }
 }
 
@@ -395,6 +446,78 @@ export interface BridgeSettleMPPParams {
   timeoutMs?: number | null | undefined
   /** The idempotency key. A retry with the same key returns the same response and does not pay again. */
   idempotencyKey?: string | null | undefined
+}
+
+/** The parameters of circle.configure. */
+export interface CircleConfigureParams {
+  /** The circle's name. */
+  name: string
+  /** Whether the runs that agents report over MCP include tool results when they are shared with the circle. */
+  shareResults: boolean
+}
+
+/** The parameters of circle.create. */
+export interface CircleCreateParams {
+  /** The circle's name: 1 to 32 lowercase letters, digits or hyphens. Only members see it. */
+  name: string
+}
+
+/** The parameters of circle.getDefault. */
+export interface CircleGetDefaultParams {
+  /** The absolute path of the agent's working directory. If omitted, the peer-wide default is returned. */
+  folder?: string | null | undefined
+}
+
+/** The parameters of circle.invite. */
+export interface CircleInviteParams {
+  /** The circle's name. */
+  name: string
+  /** The ticket's lifetime, in seconds. Default: 86400. */
+  expiresInSeconds?: number | null | undefined
+  /** Whether the ticket admits any number of peers, such as servers or CI jobs. Removing a member revokes all reusable tickets. Default: false. */
+  reusable?: boolean | null | undefined
+}
+
+/** The parameters of circle.join. */
+export interface CircleJoinParams {
+  /** The ticket from circle.invite. */
+  ticket: string
+}
+
+/** The parameters of circle.leave. */
+export interface CircleLeaveParams {
+  /** The circle's name. */
+  name: string
+}
+
+/** The parameters of circle.members. */
+export interface CircleMembersParams {
+  /** The circle's name. */
+  name: string
+}
+
+/** The parameters of circle.promote. */
+export interface CirclePromoteParams {
+  /** The circle's name. */
+  name: string
+  /** The member's peer ID or display name. */
+  peerId: string
+}
+
+/** The parameters of circle.remove. */
+export interface CircleRemoveParams {
+  /** The circle's name. */
+  name: string
+  /** The member's peer ID or display name. */
+  peerId: string
+}
+
+/** The parameters of circle.setDefault. */
+export interface CircleSetDefaultParams {
+  /** A circle's name, or "private" to share no text by default. */
+  name: string
+  /** The absolute path of a project folder. If set, the default applies only to agents that work in this folder or its subfolders. */
+  folder?: string | null | undefined
 }
 
 /** The parameters of gossip.publish. */
@@ -951,6 +1074,24 @@ export interface SelfImprovingRecordTrajectoryParams {
   repairs?: string | null | undefined
 }
 
+/** The parameters of shared.list. */
+export interface SharedListParams {
+  /** Returns only entries of this kind. */
+  kind?: "run" | "outline" | "lesson" | "note" | "retraction" | "tool" | "call" | "result" | "task" | "search" | "vote" | "rating" | "payment" | "fetch" | "message" | "subscription" | "record" | "sync" | null | undefined
+  /** Returns only entries for this recipient: "public", a circle's name, a peer ID, a display name or a URL. "circle", "peer" and "url" match all recipients of that type. */
+  to?: string | null | undefined
+  /** Returns only entries whose summary or ID contains this text. */
+  query?: string | null | undefined
+  /** Returns only entries that were sent at or after this time. */
+  since?: string | null | undefined
+  /** Whether to include routine protocol traffic, which has the kind "sync". Default: false. */
+  all?: boolean | null | undefined
+  /** The maximum number of entries. Default: 50. */
+  limit?: number | null | undefined
+  /** The number of entries to skip. Default: 0. */
+  offset?: number | null | undefined
+}
+
 /** The parameters of state.begin. */
 export interface StateBeginParams {
   /** The total budget of the session. */
@@ -1081,6 +1222,14 @@ export interface ToolStreamParams {
 export interface ToolUnregisterParams {
   /** The tool's name or ID. */
   name: string
+}
+
+/** The parameters of trust.set. */
+export interface TrustSetParams {
+  /** The peer ID, or a circle member's display name. */
+  peerId: string
+  /** "trusted" gives the peer credit and lets its public text reach your agents, but shares nothing with it. "blocked" rejects its connections and records. "stranger" clears the setting. Default: "trusted". */
+  relation?: "trusted" | "blocked" | "stranger" | null | undefined
 }
 
 /** The spending limit of a session. */
@@ -1391,6 +1540,42 @@ export interface ChannelTransfer {
   error: string | null
 }
 
+/** A private group of peers. */
+export interface Circle {
+  /** The circle's name on this peer. */
+  name: string
+  /** This peer's role: "admin", "member" or "removed". */
+  role: string
+  /** The number of members, including this peer. */
+  members: number
+  /** Whether text goes to this circle by default. */
+  isDefault: boolean
+  /** Whether the runs that agents report over MCP include tool results. */
+  shareResults: boolean
+  /** The project folders that use this circle by default. */
+  folders: string[]
+}
+
+/** An invitation to a circle. */
+export interface CircleInvitation {
+  /** The secret to pass to circle.join. It contains this peer's addresses. */
+  ticket: string
+  /** The time at which the ticket expires. */
+  expiresAt: string
+}
+
+/** A member of a circle. */
+export interface CircleMember {
+  /** The member's peer ID. */
+  peerId: string
+  /** The name that the member chose. It is not unique. */
+  displayName: string
+  /** "admin" or "member". */
+  role: string
+  /** "this peer", "online", "offline" or "blocked". */
+  status: string
+}
+
 /** A connected peer. */
 export interface ConnectedPeer {
   /** The peer ID. */
@@ -1403,6 +1588,10 @@ export interface ConnectedPeer {
   protocols: string[]
   /** The peer's program name and version. */
   agentVersion: string | null
+  /** The peer's display name, or null if the peer is in none of this peer's circles. */
+  displayName: string | null
+  /** The peer's relation to this peer. */
+  relation: "member" | "trusted" | "stranger" | "blocked"
 }
 
 /** The credit that this peer extends to a counterparty in one currency. */
@@ -1429,6 +1618,14 @@ export interface DashboardAddress {
   url: string
   /** The time at which the link expires. */
   expiresAt: string
+}
+
+/** The default audience for text. */
+export interface DefaultAudience {
+  /** A circle's name, or "private". Pass it as the "audience" parameter of other methods. */
+  audience: string
+  /** Whether the runs that agents report over MCP include tool results. */
+  shareResults: boolean
 }
 
 /** The result of running diagnostics on a peer. */
@@ -1815,6 +2012,10 @@ export interface PeerEvents {
 export interface PeerInfo {
   /** The libp2p peer ID. */
   peerId: string
+  /** The name that the members of the peer's circles see. */
+  displayName: string
+  /** The names of the peer's circles. */
+  circles: string[]
   /** The address of the peer's wallet on EVM chains. */
   walletAddress: string
   /** The secp256k1 library that creates the wallet's signatures. */
@@ -1841,6 +2042,16 @@ export interface PeerInfo {
   processId: number
   /** The long-running operations in progress, such as the initial indexing of documents. */
   underway: LongWork[]
+}
+
+/** The name under which a peer is shown. */
+export interface PeerName {
+  /** The peer ID. */
+  peerId: string
+  /** The peer's display name. If several peers chose the same name, the end of the peer ID is appended. */
+  name: string
+  /** Whether the peer is this peer. */
+  isSelf: boolean
 }
 
 /** This peer's assessment of another peer. */
@@ -2099,6 +2310,26 @@ export interface Settlements {
   pairs: SettlementPair[]
 }
 
+/** Data that has left this peer. */
+export interface SharedItem {
+  /** The time of the latest message. */
+  at: string
+  /** The kind of data, as listed for the "kind" parameter of shared.list. "record" is a signed record of any other type. */
+  kind: string
+  /** The type of the recipient. */
+  recipientType: "public" | "circle" | "peer" | "url"
+  /** "public", the circle's name, the peer ID or the server's origin. */
+  recipient: string
+  /** The ID of the record or request, or null if the entry has none. */
+  id: string | null
+  /** The start of the content, or a description. Recognized secrets are masked in the summary, even if they were sent. */
+  summary: string
+  /** The number of messages. */
+  count: number
+  /** The time of the first message. */
+  firstAt: string
+}
+
 /** The number of journal events of one type that were skipped because this software version does not recognize the type. */
 export interface SkippedEvents {
   /** The event type (the manifest in the journal). */
@@ -2319,4 +2550,12 @@ export interface TraceStep {
   input: unknown
   /** The output of the operation. */
   output: unknown
+}
+
+/** A peer that is trusted or blocked individually. */
+export interface TrustSetting {
+  /** The peer ID. */
+  peerId: string
+  /** "trusted" or "blocked". */
+  relation: string
 }

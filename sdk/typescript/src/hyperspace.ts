@@ -93,6 +93,7 @@ const traced = new Set<Method>(['tool.invoke', 'micropayments.fetch', 'bridge.se
 /** A client for a Hyperspace peer's local API. */
 export class Hyperspace implements AsyncDisposable {
   readonly bridge: Api['bridge']
+  readonly circle: Api['circle']
   readonly gossip: GossipApi
   readonly guard: Api['guard']
   readonly learning: Api['learning']
@@ -104,8 +105,10 @@ export class Hyperspace implements AsyncDisposable {
   readonly recursive: RecursiveApi
   readonly reputation: Api['reputation']
   readonly selfImproving: Api['selfImproving']
+  readonly shared: Api['shared']
   readonly state: StateApi
   readonly tool: ToolApi
+  readonly trust: Api['trust']
   readonly #options: PeerOptions
   readonly #connection: Connection
   readonly #sessions: Sessions
@@ -118,6 +121,7 @@ export class Hyperspace implements AsyncDisposable {
     this.#sessions = new Sessions(this.#connection)
     const api = this.#methods()
     this.bridge = api.bridge
+    this.circle = api.circle
     this.guard = api.guard
     this.learning = api.learning
     this.ledger = api.ledger
@@ -125,6 +129,8 @@ export class Hyperspace implements AsyncDisposable {
     this.node = api.node
     this.reputation = api.reputation
     this.selfImproving = api.selfImproving
+    this.shared = api.shared
+    this.trust = api.trust
     this.gossip = { publish: api.gossip.publish, subscribe: (topic, options) => this.#subscribe(topic, options) }
     this.matrix = { ...api.matrix, ...this.#matrix() }
     this.recursive = { ...api.recursive, serve: (taskType, work, options) => this.#serve(taskType, work, options) }

@@ -41,6 +41,17 @@ async function eventually(probe, description) {
 
 const waitForWorker = taskType => eventually(async () => (await caller.tool.discover({ capabilities: [`task.${taskType}`] }))[0], `worker for ${taskType}`)
 
+test('a peer joins a circle, and the data that it sends is listed', { skip }, async () => {
+  await caller.circle.create({ name: 'team' })
+  const { ticket } = await caller.circle.invite({ name: 'team' })
+  assert.equal((await worker.circle.join({ ticket })).members, 2)
+  const { peerId } = await worker.node.info()
+  assert.deepEqual(await caller.trust.set({ peerId }), [{ peerId, relation: 'trusted' }])
+  await worker.memory.store({ content: 'Deploy on Tuesdays.', shared: true })
+  const [note] = await worker.shared.list({ kind: 'note', to: 'team' })
+  assert.equal(note.summary, 'Deploy on Tuesdays.')
+})
+
 test('a worker is paid for a completed task, and a thrown error fails the task', { skip }, async () => {
   const ended = new AbortController()
   const work = async ({ task, data, sessionId }) => {

@@ -140,6 +140,104 @@ class BridgeMethods(Methods):
         return self._caller.call("bridge.settleMPP", params, api.Fetched)
 
 
+class CircleMethods(Methods):
+    """circle.*"""
+
+    def configure(self, name: str, share_results: bool) -> api.Circle:
+        """Changes this peer's settings for a circle.
+
+        name: The circle's name.
+        share_results: Whether the runs that agents report over MCP include tool results when they are shared with the circle.
+        """
+        params = {"name": name, "shareResults": share_results}
+        return self._caller.call("circle.configure", params, api.Circle)
+
+    def create(self, name: str) -> api.Circle:
+        """Creates a circle, which is a private group of peers. This peer is its first admin. A peer's first circle is its default
+        audience.
+
+        name: The circle's name: 1 to 32 lowercase letters, digits or hyphens. Only members see it.
+        """
+        params = {"name": name}
+        return self._caller.call("circle.create", params, api.Circle)
+
+    def get_default(self, *, folder: Optional[str] = None) -> api.DefaultAudience:
+        """Returns the default audience for text.
+
+        folder: The absolute path of the agent's working directory. If omitted, the peer-wide default is returned.
+        """
+        params = {"folder": folder}
+        return self._caller.call("circle.getDefault", params, api.DefaultAudience)
+
+    def invite(self, name: str, *, expires_in_seconds: Optional[int] = None, reusable: Optional[bool] = None) -> api.CircleInvitation:
+        """Issues a ticket that admits a peer to a circle. Only admins can invite. This peer must be running when the ticket is used.
+
+        name: The circle's name.
+        expires_in_seconds: The ticket's lifetime, in seconds. Default: 86400.
+        reusable: Whether the ticket admits any number of peers, such as servers or CI jobs. Removing a member revokes all reusable
+            tickets. Default: False.
+        """
+        params = {"name": name, "expiresInSeconds": expires_in_seconds, "reusable": reusable}
+        return self._caller.call("circle.invite", params, api.CircleInvitation)
+
+    def join(self, ticket: str) -> api.Circle:
+        """Joins a circle with a ticket. Returns when this peer is a member.
+
+        ticket: The ticket from circle.invite.
+        """
+        params = {"ticket": ticket}
+        return self._caller.call("circle.join", params, api.Circle)
+
+    def leave(self, name: str) -> List[api.Circle]:
+        """Leaves a circle, and returns the remaining circles. The last admin must promote another member first.
+
+        name: The circle's name.
+        """
+        params = {"name": name}
+        return self._caller.call("circle.leave", params, api.Circle)
+
+    def list(self) -> List[api.Circle]:
+        """Lists this peer's circles."""
+        return self._caller.call("circle.list", {}, api.Circle)
+
+    def members(self, name: str) -> List[api.CircleMember]:
+        """Lists the members of a circle.
+
+        name: The circle's name.
+        """
+        params = {"name": name}
+        return self._caller.call("circle.members", params, api.CircleMember)
+
+    def promote(self, name: str, peer_id: str) -> api.Circle:
+        """Makes a member an admin, who can invite, remove and promote members. Only admins can promote.
+
+        name: The circle's name.
+        peer_id: The member's peer ID or display name.
+        """
+        params = {"name": name, "peerId": peer_id}
+        return self._caller.call("circle.promote", params, api.Circle)
+
+    def remove(self, name: str, peer_id: str) -> api.Circle:
+        """Removes a member and rotates the circle's key. The peer keeps the records that it has already received. Only admins can
+        remove.
+
+        name: The circle's name.
+        peer_id: The member's peer ID or display name.
+        """
+        params = {"name": name, "peerId": peer_id}
+        return self._caller.call("circle.remove", params, api.Circle)
+
+    def set_default(self, name: str, *, folder: Optional[str] = None) -> List[api.Circle]:
+        """Sets the default audience for runs, lessons and shared notes, and returns all circles.
+
+        name: A circle's name, or "private" to share no text by default.
+        folder: The absolute path of a project folder. If set, the default applies only to agents that work in this folder or its
+            subfolders.
+        """
+        params = {"name": name, "folder": folder}
+        return self._caller.call("circle.setDefault", params, api.Circle)
+
+
 class DashboardMethods(Methods):
     """dashboard.*"""
 
@@ -759,6 +857,10 @@ class NodeMethods(Methods):
         """Returns this peer's identity, addresses and runtime statistics."""
         return self._caller.call("node.info", {}, api.PeerInfo)
 
+    def names(self) -> List[api.PeerName]:
+        """Lists the display names of this peer and of the members of its circles."""
+        return self._caller.call("node.names", {}, api.PeerName)
+
     def neighbours(self) -> List[api.Neighbour]:
         """Lists a summary of each connected peer. Returns cached latencies without waiting for any peer, so this method is suitable for
         frequent polling."""
@@ -1052,6 +1154,35 @@ class SelfImprovingMethods(Methods):
         return self._caller.call("selfImproving.recordTrajectory", params, api.RecordedRun)
 
 
+class SharedMethods(Methods):
+    """shared.*"""
+
+    def list(
+        self,
+        *,
+        kind: Optional[Literal["run", "outline", "lesson", "note", "retraction", "tool", "call", "result", "task", "search", "vote", "rating", "payment", "fetch", "message", "subscription", "record", "sync"]] = None,
+        to: Optional[str] = None,
+        query: Optional[str] = None,
+        since: Optional[str] = None,
+        all: Optional[bool] = None,
+        limit: Optional[int] = None,
+        offset: Optional[int] = None,
+    ) -> List[api.SharedItem]:
+        """Lists the data that has left this peer and its recipients, newest first. Repeated messages share one entry.
+
+        kind: Returns only entries of this kind.
+        to: Returns only entries for this recipient: "public", a circle's name, a peer ID, a display name or a URL. "circle", "peer" and
+            "url" match all recipients of that type.
+        query: Returns only entries whose summary or ID contains this text.
+        since: Returns only entries that were sent at or after this time.
+        all: Whether to include routine protocol traffic, which has the kind "sync". Default: False.
+        limit: The maximum number of entries. Default: 50.
+        offset: The number of entries to skip. Default: 0.
+        """
+        params = {"kind": kind, "to": to, "query": query, "since": since, "all": all, "limit": limit, "offset": offset}
+        return self._caller.call("shared.list", params, api.SharedItem)
+
+
 class StateMethods(Methods):
     """state.*"""
 
@@ -1317,12 +1448,31 @@ class ToolMethods(Methods):
         return self._caller.call("tool.unregister", params, api.ToolName)
 
 
+class TrustMethods(Methods):
+    """trust.*"""
+
+    def list(self) -> List[api.TrustSetting]:
+        """Lists the peers that are trusted or blocked individually."""
+        return self._caller.call("trust.list", {}, api.TrustSetting)
+
+    def set(self, peer_id: str, *, relation: Optional[Literal["trusted", "blocked", "stranger"]] = None) -> List[api.TrustSetting]:
+        """Trusts or blocks a single peer, or resets it to a stranger.
+
+        peer_id: The peer ID, or a circle member's display name.
+        relation: "trusted" gives the peer credit and lets its public text reach your agents, but shares nothing with it. "blocked"
+            rejects its connections and records. "stranger" clears the setting. Default: trusted.
+        """
+        params = {"peerId": peer_id, "relation": relation}
+        return self._caller.call("trust.set", params, api.TrustSetting)
+
+
 class Api(Methods):
     """The root of all API namespaces."""
 
     def __init__(self, caller: Caller) -> None:
         super().__init__(caller)
         self.bridge: BridgeMethods = BridgeMethods(caller)
+        self.circle: CircleMethods = CircleMethods(caller)
         self.dashboard: DashboardMethods = DashboardMethods(caller)
         self.gossip: GossipMethods = GossipMethods(caller)
         self.guard: GuardMethods = GuardMethods(caller)
@@ -1336,5 +1486,7 @@ class Api(Methods):
         self.reputation: ReputationMethods = ReputationMethods(caller)
         self.rpc: RpcMethods = RpcMethods(caller)
         self.self_improving: SelfImprovingMethods = SelfImprovingMethods(caller)
+        self.shared: SharedMethods = SharedMethods(caller)
         self.state: StateMethods = StateMethods(caller)
         self.tool: ToolMethods = ToolMethods(caller)
+        self.trust: TrustMethods = TrustMethods(caller)
