@@ -43,13 +43,13 @@ public sealed class DashboardTests
     }
 
     [ThoroughFact]
-    public async Task Seller_offers_a_tool_sees_a_sale_changes_the_price_and_withdraws_the_tool()
+    public async Task Seller_manages_a_tool_and_a_circle_and_sees_a_sale()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         Skip.IfNot(folders.Any(f => BrowserNames.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
         var missing = await NpmFolder.InstallAsync(Folder);
         Skip.If(missing is not null, missing);
-        await using var network = await MemoryNetwork.StartAsync(2);
+        await using var network = await MemoryNetwork.StartAsync(2, strangers: true, configure: (i, o) => o with { DisplayName = i == 0 ? "seller" : "buyer" });
         var (seller, buyer) = (network.Members[0], network.Members[1].Peer);
         var link = (await seller.CallAsync("dashboard.link", new { }))!["url"]!.GetValue<string>();
         var seen = await NpmFolder.RunScriptAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), await File.ReadAllTextAsync(buyer.TokenFile));

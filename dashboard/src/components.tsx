@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
-import type { Query } from './data'
+import { type Query, names } from './data'
 import { amount, shortPeer } from './format'
 
 /** A titled section of a view. */
@@ -38,14 +38,20 @@ export const Money = (props: { of: number | string; currency: string; sign?: '+'
   </span>
 )
 
-export const Peer = (props: { id: string }) => (
-  <code class="peer" title={props.id}>
-    {shortPeer(props.id)}
-  </code>
-)
+/** A peer's display name, or the end of its ID if the name is unknown. The tooltip shows the full ID. */
+export function Peer(props: { id: string }) {
+  const name = names.value[props.id]
+  const Tag = name ? 'span' : 'code'
+  return (
+    <Tag class="peer" title={props.id}>
+      {name ?? shortPeer(props.id)}
+    </Tag>
+  )
+}
 
 const tones: Record<string, string> = {
   ok: 'good', active: 'good', completed: 'good', working: 'busy', starting: 'busy', degraded: 'warn', waiting: 'quiet', ended: 'quiet', canceled: 'quiet', down: 'bad', failed: 'bad',
+  online: 'good', trusted: 'good', blocked: 'bad',
 }
 
 export const Status = (props: { of: string }) => <span class={`status ${tones[props.of] ?? 'quiet'}`}>{props.of}</span>

@@ -44,6 +44,20 @@ export function useQuery<T>(load: () => Promise<T>, key: unknown = 0, intervalMs
   return { data: state.key === key ? state.data : undefined, error: state.key === key ? state.error : undefined, refresh }
 }
 
+/** The display names of this peer and its circles' members, by peer ID. */
+export const names = signal<Record<string, string>>({})
+
+/** Reloads the display names. After a failure, the previous names stay until the next attempt. */
+export function refreshNames(): void {
+  void peer.node.names().then(
+    list => {
+      const loaded = Object.fromEntries(list.map(({ peerId, name }) => [peerId, name]))
+      if (JSON.stringify(loaded) !== JSON.stringify(names.value)) names.value = loaded
+    },
+    () => undefined,
+  )
+}
+
 const maxEvents = 60
 const minute = 60_000
 const flushInterval = 1000
@@ -84,8 +98,10 @@ function bufferEvents(update: PeerEvents): void {
 export function watch(): void {
   listen(bufferEvents)
   setInterval(flush, 5000)
+  setInterval(() => document.hidden || refreshNames(), 5000)
   generation.subscribe(connected => {
     if (connected === 0) return
+    refreshNames()
     void peer.node.watch().then(
       recent => {
         latest = [...recent.events].reverse().slice(0, maxEvents)

@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Neighbour, PeerEvent } from '../../../sdk/typescript/src/api'
-import { callsPerMinute, events, useQuery } from '../data'
+import { callsPerMinute, events, names, useQuery } from '../data'
 import { duration, number, time, today, toolName } from '../format'
 import { Mesh, getRating } from '../mesh'
 import { Card, Empty, Money, Peer } from '../components'
@@ -158,7 +158,7 @@ function Peers({ peers, selected, select }: PeerSelectionProps) {
   const found = useMemo(
     () =>
       peers
-        .filter(p => query === '' || p.peerId.toLowerCase().includes(query.toLowerCase()) || p.agentVersion?.toLowerCase().includes(query.toLowerCase()))
+        .filter(p => query === '' || `${p.peerId} ${names.value[p.peerId] ?? ''}`.toLowerCase().includes(query.toLowerCase()) || p.agentVersion?.toLowerCase().includes(query.toLowerCase()))
         .sort((a, b) => Number(b.peerId === selected) - Number(a.peerId === selected) || (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || (a.peerId < b.peerId ? -1 : 1)),
     [peers, query, selected],
   )

@@ -1,7 +1,7 @@
 import type { ListedTask, TaskResult } from '../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { amount, date, duration, pretty, toolName } from '../format'
-import { QueryResult, Card, Empty, Status } from '../components'
+import { QueryResult, Card, Empty, Peer, Status } from '../components'
 import { peer } from '../peer'
 
 // Each task pays for its subtasks from a dedicated session, whose ID is derived from the task ID.
@@ -95,7 +95,7 @@ function Steps({ task }: { task: TaskResult }) {
       {task.steps.map(step => (
         <li key={step.id}>
           <div>
-            <Status of={step.status} /> <b>{step.id}</b> <span class="muted">{step.worker ? toolName(step.worker) : step.work}</span>
+            <Status of={step.status} /> <b>{step.id}</b> <span class="muted">{step.worker ? <>{toolName(step.worker)} on <Peer id={step.worker.split('/')[0]!} /></> : step.work}</span>
             {step.cost > 0 && <span class="money">{amount(step.cost)}</span>}
           </div>
           {(step.error ?? step.progress) && <p class={step.error ? 'error' : 'muted'}>{step.error ?? step.progress}</p>}

@@ -159,7 +159,7 @@ function Buyers() {
       <QueryResult of={income}>
         {buyers =>
           buyers.length === 0 ? (
-            <Empty title="No customers yet">The peers that spend the max on your tools appear here.</Empty>
+            <Empty title="No customers yet">The peers that spend the most on your tools appear here.</Empty>
           ) : (
             <table>
               <thead>

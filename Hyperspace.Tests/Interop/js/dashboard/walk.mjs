@@ -76,8 +76,22 @@ try {
     return canvas?.getContext('2d').getImageData(canvas.width / 2, canvas.height / 2, 1, 1).data[3] === 255
   })
 
+  // Create a circle, admit the buyer, and check that the sale is listed under the buyer's display name.
+  await page.getByRole('link', { name: 'Circles' }).click()
+  await page.getByRole('button', { name: 'Create a circle' }).click()
+  await page.getByLabel('Name').fill('team')
+  await page.getByRole('button', { name: 'Create', exact: true }).click()
+  await page.getByRole('button', { name: 'Invite a peer to team' }).click()
+  await page.getByRole('button', { name: 'Create ticket' }).click()
+  await buy('circle.join', { ticket: await page.getByRole('textbox', { name: 'Ticket' }).inputValue() })
+  await page.getByRole('button', { name: 'Done' }).click()
+  await page.getByRole('button', { name: 'Remove buyer' }).waitFor()
+  await page.getByRole('link', { name: 'Shared' }).click()
+  await page.getByLabel('Kind').selectOption('result')
+  await page.getByRole('row', { name: /result buyer shout: .*HELLO/ }).waitFor()
+
   seen.problems = []
-  for (const view of ['Overview', 'Tools', 'Sessions', 'Tasks', 'Playbooks', 'Memory', 'Health']) {
+  for (const view of ['Overview', 'Tools', 'Sessions', 'Tasks', 'Playbooks', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await page.waitForFunction(() => !document.querySelector('.waiting'))
@@ -99,6 +113,20 @@ try {
   await page.getByRole('button', { name: 'Withdraw shout' }).click()
   await page.getByRole('button', { name: 'Withdraw', exact: true }).click()
   await page.getByText('No tools yet').waitFor()
+
+  // Remove the buyer from the circle, block it, and leave.
+  await page.getByRole('link', { name: 'Circles' }).click()
+  await page.getByRole('button', { name: 'Remove buyer' }).click()
+  await page.getByRole('button', { name: 'Remove', exact: true }).click()
+  await page.getByRole('button', { name: 'Remove buyer' }).waitFor({ state: 'detached' })
+  await page.getByRole('button', { name: 'Trust or block a peer' }).click()
+  await page.getByLabel('Peer ID or display name').fill((await buy('node.info', {})).peerId)
+  await page.getByLabel('Relation').selectOption('blocked')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByRole('cell', { name: 'blocked' }).waitFor()
+  await page.getByRole('button', { name: 'Leave team' }).click()
+  await page.getByRole('button', { name: 'Leave', exact: true }).click()
+  await page.getByText('No circles yet').waitFor()
   seen.problems.push(...errors)
 } finally {
   await browser.close()
