@@ -1,6 +1,11 @@
 # Runs three peers that discover each other with multicast DNS:
 #   docker compose -f docker/compose.yml up --build
 #   docker compose -f docker/compose.yml exec peer-1 hyperspace peers
+# The peers are strangers to each other. To share runs, lessons and notes, put them into a circle:
+#   docker compose -f docker/compose.yml exec peer-1 hyperspace circle create team
+#   TICKET=$(docker compose -f docker/compose.yml exec -T peer-1 hyperspace circle invite team --reusable)
+#   docker compose -f docker/compose.yml exec peer-2 hyperspace circle join "$TICKET"
+#   docker compose -f docker/compose.yml exec peer-3 hyperspace circle join "$TICKET"
 x-peer: &peer
   image: hyperspace
   build:
@@ -17,13 +22,16 @@ x-peer: &peer
 services:
   peer-1:
     <<: *peer
+    hostname: peer-1
     ports: ["7421:7421"]
     volumes: [peer-1:/data]
   peer-2:
     <<: *peer
+    hostname: peer-2
     volumes: [peer-2:/data]
   peer-3:
     <<: *peer
+    hostname: peer-3
     volumes: [peer-3:/data]
 
 volumes:

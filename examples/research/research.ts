@@ -24,7 +24,7 @@ function program(): string[] {
 }
 
 async function start(name: string, command: string[], ...options: string[]) {
-  const autostart = ['--api-port', '0', '--listen', '/ip4/127.0.0.1/tcp/0', '--local-tools', 'none', ...options]
+  const autostart = ['--name', name, '--api-port', '0', '--listen', '/ip4/127.0.0.1/tcp/0', '--local-tools', 'none', ...options]
   const peer = new Hyperspace({ data: join(folder, name), command, autostart })
   peers.push(peer)
   return { peer, name, ...(await peer.node.info()) }
@@ -36,6 +36,10 @@ async function research(): Promise<void> {
   const bootstrap = ['--bootstrap', b.listen[0]]
   const [a, c] = await Promise.all([start('A', command, ...bootstrap), start('C', command, ...bootstrap)])
   const nameOf = (toolId: string | null) => [a, b, c].find(peer => toolId?.startsWith(peer.peerId))?.name ?? 'nobody'
+
+  // A circle lets the peers trust each other's workers and give each other credit.
+  await a.peer.circle.create({ name: 'research' })
+  for (const { peer } of [b, c]) await peer.circle.join({ ticket: (await a.peer.circle.invite({ name: 'research' })).ticket })
 
   // Peer B charges per search and per page.
   const offer = (tool: string, description: string) =>
