@@ -3,7 +3,7 @@
 from . import api
 from ._async.client import HAPClient
 from ._sync.client import SyncHAPClient
-from .errors import HAPError
+from .errors import HAPError, TaskError
 from .records import Record
 
-__all__ = ["HAPClient", "HAPError", "Record", "SyncHAPClient", "api"]
+__all__ = ["HAPClient", "HAPError", "Record", "SyncHAPClient", "TaskError", "api"]

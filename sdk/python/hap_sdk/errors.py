@@ -56,3 +56,7 @@ class HAPError(Exception):
     def __str__(self) -> str:
         where = f" ({self.method}, request {self.request_id})" if self.method else ""
         return f"{self.code}: {self.advice}{where}"
+
+
+class TaskError(Exception):
+    """An error that a task handler raises to send its message to the task's caller. Other exceptions are only logged."""

@@ -19,7 +19,7 @@ from types import CodeType
 from typing import Any, Callable, Dict, List, TypeVar
 from unittest import mock
 
-from hap_sdk import HAPClient, SyncHAPClient, api
+from hap_sdk import HAPClient, SyncHAPClient, TaskError, api
 from hap_sdk._async.tasks import Task as AsyncTask
 from hap_sdk._sync.tasks import Task
 
@@ -210,7 +210,7 @@ class RealPeers(unittest.TestCase):
     def test_worker_completes_remote_tasks_and_is_paid(self) -> None:
         def add(task: Task) -> Any:
             if not task.data:
-                raise ValueError(f"'{task.task}' has no numbers.")
+                raise TaskError(f"'{task.task}' has no numbers.")
             return {"sum": sum(task.data.numbers), "budget": self.provider.state.get(task.session_id).budget.max}
 
         with self.provider.recursive.serve("sum", add, price=0.01):

@@ -30,3 +30,8 @@ export class HyperspaceError extends Error {
     this.data = details.data ?? {}
   }
 }
+
+/** An error that a task handler throws to send its message to the task's caller. */
+export class TaskError extends Error {
+  override readonly name = 'TaskError'
+}

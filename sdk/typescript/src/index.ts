@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export * from './api.js'
-export { HyperspaceError } from './errors.js'
+export { HyperspaceError, TaskError } from './errors.js'
 export * from './hyperspace.js'
 export type { ClientOptions, MicropaymentsClient, PaidResponse, PaymentChannel } from './payments.js'
 export type { PeerOptions } from './peer.js'

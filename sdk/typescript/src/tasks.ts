@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Api, AssignedTask, CallOptions, CancelledTask, RecursiveServeParams } from './api.js'
 import type { Connection } from './connection.js'
-import { HyperspaceError } from './errors.js'
+import { HyperspaceError, TaskError } from './errors.js'
 
 // The peer retains a worker's tasks for one minute after a disconnect.
 const reconnectDelayMs = 1000
@@ -17,8 +17,8 @@ export interface Task extends AssignedTask {
 }
 
 /**
- * A task handler. Returns the task's output as a string or JSON data. If the handler throws, the task fails with that error and the caller is
- * refunded.
+ * A task handler. Returns the task's output as a string or JSON data. If the handler throws, the task fails and the caller is refunded. The
+ * caller receives only the message of a `TaskError`. Other errors are printed locally.
  */
 export type DoTask = (task: Task) => unknown
 
@@ -28,7 +28,8 @@ export type ServeOptions = Omit<RecursiveServeParams, 'taskType'> & CallOptions
 /** Methods to delegate tasks and to serve tasks for other peers. */
 export interface RecursiveApi extends Omit<Api['recursive'], 'serve'> {
   /**
-   * Serves tasks of one type for any peer, and reconnects if the local peer restarts. Resolves when `signal` is aborted or the client is closed.
+   * Serves tasks of one type for the peers in `audience` (default: any peer),
+   * and reconnects if the local peer restarts. Resolves when `signal` is aborted or the client is closed.
    * Unfinished tasks then fail and can be reassigned to other workers.
    */
   serve(taskType: string, work: DoTask, options?: ServeOptions): Promise<void>
@@ -102,7 +103,9 @@ export class Worker {
     try {
       result = { output: (await this.#handler({ ...assigned, signal: stop.signal, progress })) ?? '' }
     } catch (error) {
-      result = failureOf(error)
+      // An unexpected error can contain secrets, so it stays on this machine.
+      if (!(error instanceof TaskError) && !stop.signal.aborted) console.error(`Task ${taskId} failed:`, error)
+      result = error instanceof TaskError ? failureOf(error) : { error: 'The worker failed with an unexpected error.' }
     }
     if (stop.signal.aborted) return
     work.result = result

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Hyperspace } from '../dist/esm/index.js'
+import { Hyperspace, TaskError } from '../dist/esm/index.js'
 
 const command = process.env.HYPERSPACE_PROGRAM
 const skip = command ? false : 'HYPERSPACE_PROGRAM is not set.'
@@ -55,7 +55,7 @@ test('a peer joins a circle, and the data that it sends is listed', { skip }, as
 test('a worker is paid for a completed task, and a thrown error fails the task', { skip }, async () => {
   const ended = new AbortController()
   const work = async ({ task, data, sessionId }) => {
-    if (!data) throw new Error(`'${task}' has no numbers.`)
+    if (!data) throw new TaskError(`'${task}' has no numbers.`)
     return { sum: data.numbers.reduce((a, b) => a + b), budget: (await worker.state.get(sessionId)).budget.max }
   }
   const serving = worker.recursive.serve('sum', work, { price: 0.01, description: 'Adds numbers.', atOnce: 2, signal: ended.signal })

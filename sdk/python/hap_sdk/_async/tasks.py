@@ -6,7 +6,7 @@ import logging
 from typing import Any, Awaitable, Callable, Dict, Mapping, Optional
 
 from .. import api
-from ..errors import HAPError
+from ..errors import HAPError, TaskError
 from ..records import read
 from .calls import Caller
 from .io import BackgroundTask, CancelledError, sleep
@@ -127,7 +127,12 @@ class Worker:
             # If only an operation inside the handler was cancelled, report the task as failed.
             if isinstance(error, CancelledError) and task.is_cancelled:
                 raise
-            result = _failure(error)
+            if isinstance(error, TaskError):
+                result = _failure(error)
+            else:
+                # An unexpected exception can contain secrets, so it stays on this machine.
+                _log.exception("Task %s failed.", task.task_id)
+                result = {"error": "The worker failed with an unexpected error."}
         if not task.is_cancelled:
             task._result = result
             await self._send(task)
@@ -183,8 +188,8 @@ class ServeMixin:
         """Create a worker that serves tasks of one type for any peer. ``async with`` starts the worker and stops it on exit.
 
         task_type: The task type, such as research: 1 to 64 characters from a-z 0-9 . _ -
-        work: The task handler. Returns the task's output as a string or JSON data. If the handler raises, the task fails with that
-            error and the caller is refunded.
+        work: The task handler. Returns the task's output as a string or JSON data. If the handler raises, the task fails and the
+            caller is refunded. The caller receives only the message of a TaskError. Other exceptions are logged.
         price: The price per task. If omitted, a new task type is free, and a type that already has a price on this peer is rejected.
         currency: The currency of price. Default: USDC.
         description: A description of the worker for other agents.
