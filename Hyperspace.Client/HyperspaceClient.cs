@@ -58,7 +58,9 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     {
         _options = options ?? new HyperspaceClientOptions();
         _dataDirectory = Path.GetFullPath(_options.DataDirectory ?? PeerLocation.DefaultDataDirectory);
-        _http = new HttpClient { Timeout = _options.Timeout };
+
+        // A proxy from the environment would receive the API token.
+        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = _options.Timeout };
     }
 
     /// <inheritdoc/>

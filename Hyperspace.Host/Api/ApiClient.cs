@@ -21,12 +21,16 @@ internal sealed class ApiClient : IDisposable
     /// <param name="timeout">The timeout per call. The default is 11 minutes, because a tool call can take up to 10 minutes.</param>
     public ApiClient(Uri api, string token, TimeSpan? timeout = null)
     {
-        _http = new HttpClient { BaseAddress = api, Timeout = timeout ?? TimeSpan.FromMinutes(11) };
+        _http = CreateHttpClient(timeout ?? TimeSpan.FromMinutes(11));
+        _http.BaseAddress = api;
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
     }
 
     /// <summary>The API's address and bearer token, for opening other connections such as WebSockets.</summary>
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
+
+    /// <summary>Creates an HTTP client for the local peer. It ignores HTTP_PROXY and similar variables, because a proxy would receive the API token.</summary>
+    public static HttpClient CreateHttpClient(TimeSpan timeout) => new(new SocketsHttpHandler { UseProxy = false }) { Timeout = timeout };
 
     /// <summary>Creates a client for the running peer that uses the given data directory.</summary>
     /// <exception cref="CommandException">No peer is running on the directory, or its address and token files cannot be read.</exception>

@@ -8,6 +8,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 
@@ -177,7 +178,7 @@ internal static partial class BackgroundPeer
     {
         try
         {
-            using var http = new HttpClient { Timeout = ProbeTimeout };
+            using var http = ApiClient.CreateHttpClient(ProbeTimeout);
             return PeerLocation.Read(dataDirectory) is { } peer && (await http.GetAsync(new Uri(peer.Url, "readyz"), cancellationToken)).IsSuccessStatusCode;
         }
         catch (Exception e)

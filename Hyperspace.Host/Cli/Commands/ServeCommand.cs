@@ -15,11 +15,11 @@ namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
 /// The <c>hyperspace task serve</c> command, which executes tasks with an external program. The program reads the task as one line of JSON from stdin and
-/// writes the result to stdout. If the exit code is not zero, the task fails, and the last part of stderr becomes the error message.
+/// writes the result to stdout. If the exit code is not zero, the task fails. The caller receives only the exit code, because stderr can
+/// contain secrets. The program shares this command's stderr.
 /// </summary>
 internal static class ServeCommand
 {
-    private const int MaxErrorCharacters = 2000;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
     public static Command Create()
@@ -118,6 +118,9 @@ internal static class ServeCommand
         private async Task ServeAsync((Uri Url, string Token) peer, CancellationToken cancellationToken)
         {
             using var socket = new ClientWebSocket();
+
+            // A proxy from the environment would receive the API token.
+            socket.Options.Proxy = null;
             socket.Options.SetRequestHeader("Authorization", "Bearer " + peer.Token);
             await socket.ConnectAsync(new UriBuilder(peer.Url) { Scheme = "ws", Path = "/ws" }.Uri, cancellationToken);
             var call = new JsonObject
@@ -204,12 +207,7 @@ internal static class ServeCommand
 
     private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(JsonNode task, string[] program, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(program[0], program[1..])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
+        var start = new ProcessStartInfo(program[0], program[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         start.Environment["HYPERSPACE_SESSION"] = task["sessionId"]!.GetValue<string>();
         using var process = new System.Diagnostics.Process { StartInfo = start };
         try
@@ -224,7 +222,7 @@ internal static class ServeCommand
         }
 
         using var killOnCancel = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
-        var (output, errors) = (process.StandardOutput.ReadToEndAsync(CancellationToken.None), process.StandardError.ReadToEndAsync(CancellationToken.None));
+        var output = process.StandardOutput.ReadToEndAsync(CancellationToken.None);
         try
         {
             await process.StandardInput.WriteLineAsync(task.ToJsonString(JsonText.Plain));
@@ -238,11 +236,7 @@ internal static class ServeCommand
         await process.WaitForExitAsync(CancellationToken.None);
         if (process.ExitCode != 0)
         {
-            var errorText = (await errors).Trim();
-            return (
-                null,
-                errorText.Length == 0 ? $"The program exited with code {process.ExitCode}." : errorText[^Math.Min(errorText.Length, MaxErrorCharacters)..]
-            );
+            return (null, $"The program exited with code {process.ExitCode}.");
         }
 
         return (ParseOutput((await output).TrimEnd()), null);

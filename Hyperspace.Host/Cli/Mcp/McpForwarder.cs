@@ -6,6 +6,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -31,7 +32,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = ApiClient.CreateHttpClient(Timeout.InfiniteTimeSpan);
     private readonly SemaphoreSlim _resolveLock = new(1);
     private PeerLocation? _peer;
 

@@ -7,12 +7,14 @@ import copy
 import json
 import os
 import pickle
+import socket
 import sys
 from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Event, Timer
 from typing import Any, Dict
+from unittest import mock
 
 from hap_sdk import HAPError, Record
 
@@ -47,6 +49,15 @@ class Calls(WithAsyncClient):
         self.assertEqual([first, first], others)
         self.assertEqual({"toolId": "p/t", "sessionId": "ses_1", "params": {"tool_id": None}}, {k: v for k, v in first.items() if k not in ("idempotencyKey", "folder")})
         self.assertGreater(len(first["idempotencyKey"]), 16)
+
+    def test_proxy_variables_are_ignored(self) -> None:
+        self.peer.responses["tool.invoke"] = {"ok": True}
+        with socket.create_server(("127.0.0.1", 0)) as proxy:
+            url = f"http://127.0.0.1:{proxy.getsockname()[1]}"
+            with mock.patch.dict(os.environ, {"http_proxy": url, "HTTP_PROXY": url, "ALL_PROXY": url, "no_proxy": "", "NO_PROXY": ""}):
+                self.assertTrue(self.wait_for(self.new_client().tool.invoke("p/t", "ses_1")).ok)
+            proxy.setblocking(False)
+            self.assertRaises(BlockingIOError, proxy.accept)
 
     def test_explicit_idempotency_key_is_preserved(self) -> None:
         self.peer.responses["tool.invoke"] = {"ok": True}

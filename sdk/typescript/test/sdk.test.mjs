@@ -1,5 +1,6 @@
 // Tests the SDK against a fake peer that drops responses, restarts or is absent. See also the tests with real peers in Hyperspace.Tests/Interop.
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -7,6 +8,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { promisify } from 'node:util'
 import { Hyperspace, HyperspaceError, methods } from '../dist/esm/index.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'hyperspace-sdk-'))
@@ -57,6 +59,18 @@ test('a paid call is retried with the same idempotency key after a lost response
   await hyperspace.tool.invoke({ toolId: 'a/b', sessionId: 's', idempotencyKey: 'mine' })
   assert.equal(peer.calls[3].params.idempotencyKey, 'mine')
   await peer.close()
+})
+
+test('proxy variables are ignored', async () => {
+  const answer = (response, { id }) => reply(response, id, {})
+  const [peer, proxy] = [await startFakePeer(answer), await startFakePeer(answer)]
+  const script = `import { Hyperspace } from '${new URL('../dist/esm/index.js', import.meta.url)}'
+    const hyperspace = new Hyperspace({ url: '${peer.url}', token: 't' })
+    await hyperspace.call('node.info', {})
+    await hyperspace.close()`
+  const env = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: proxy.url, http_proxy: proxy.url, ALL_PROXY: proxy.url }
+  await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script], { env })
+  assert.deepEqual([peer.calls.length, proxy.calls.length], [1, 0])
 })
 
 test('a non-idempotent call is not retried and fails with CONNECTION_LOST', async () => {

@@ -1,0 +1,61 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Api;
+using Hyperspace.Tests.Host;
+
+namespace Hyperspace.Tests.CommandLine;
+
+/// <summary>Tests that the command line connects to the local peer directly, because a proxy would receive the API token.</summary>
+public sealed class ProxyTests : IClassFixture<PeerProcessFixture>, IDisposable
+{
+    private readonly TcpListener _proxy = new(IPAddress.Loopback, 0);
+    private readonly PeerProcessFixture _peer;
+    private readonly Dictionary<string, string> _environment;
+
+    public ProxyTests(PeerProcessFixture peer)
+    {
+        _peer = peer;
+        _proxy.Start();
+        _environment = new[] { "http_proxy", "https_proxy", "all_proxy" }.ToDictionary(name => name, _ => $"http://{_proxy.LocalEndpoint}");
+        _environment["no_proxy"] = "example.invalid";
+    }
+
+    public void Dispose() => _proxy.Dispose();
+
+    [Fact]
+    public async Task Task_serve_bypasses_the_proxy_and_keeps_the_stderr_of_its_program_from_the_caller()
+    {
+        using var serve = Cli.Start(_environment, "task", "serve", "crash", "--data", _peer.DataDirectory, "--", "sh", "-c", "echo hunter2 >&2; exit 3");
+        try
+        {
+            Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
+            using var api = ApiClient.ForDataDirectory(_peer.DataDirectory);
+            var task = (await api.CallAsync("recursive.run", new JsonObject { ["task"] = "x", ["taskType"] = "crash" }))!;
+            Assert.Contains("exited with code 3", task["error"]!.GetValue<string>(), StringComparison.Ordinal);
+            Assert.DoesNotContain("hunter2", task.ToJsonString(), StringComparison.Ordinal);
+            Assert.Equal("hunter2", await serve.StandardError.ReadLineAsync());
+            Assert.False(_proxy.Pending());
+        }
+        finally
+        {
+            serve.Kill(entireProcessTree: true);
+        }
+    }
+
+    [Fact]
+    public async Task Mcp_command_bypasses_the_proxy()
+    {
+        using var mcp = Cli.Start(_environment, "mcp", "--data", _peer.DataDirectory);
+        try
+        {
+            await mcp.StandardInput.WriteLineAsync("""{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"status","arguments":{}}}""");
+            Assert.Contains("USDC left", await mcp.StandardOutput.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
+            Assert.False(_proxy.Pending());
+        }
+        finally
+        {
+            mcp.Kill(entireProcessTree: true);
+        }
+    }
+}
