@@ -86,7 +86,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         }
         catch (Exception e) when (IsTransportFailure(e, cancellationToken))
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {e.Message}");
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {FailureReasons.Describe(e)}");
         }
     }
 

@@ -95,7 +95,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
         }
         catch (RpcException e)
         {
-            return ToolRunResult.Failure(ErrorCodes.Internal, e.Message);
+            return ToolRunResult.Failure(ErrorCodes.Internal, $"The provider's leader process did not return a result ({e.Status}).");
         }
     }
 

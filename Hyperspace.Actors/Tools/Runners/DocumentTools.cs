@@ -19,15 +19,15 @@ internal sealed class DocumentIndexCache(ToolFolders? allowedFolders = null, Beg
     /// Returns the document index for the folder in a tool's "folder" setting. If the setting is missing, uses the first folder that this peer's agents may
     /// read.
     /// </summary>
-    /// <exception cref="IOException">No folder is allowed, or the folder does not exist.</exception>
+    /// <exception cref="InvalidDataException">No folder is allowed, or the folder does not exist.</exception>
     public DocumentIndex GetIndex(JsonElement configuration)
     {
         var folder = configuration.GetStringOrNull("folder") is { } named
             ? Path.GetFullPath(named)
-            : allowedFolders?.First ?? throw new IOException(ToolFolders.NoAccessMessage);
+            : allowedFolders?.First ?? throw new InvalidDataException(ToolFolders.NoAccessMessage);
         if (!Directory.Exists(folder))
         {
-            throw new IOException($"The folder '{folder}' does not exist on this peer.");
+            throw new InvalidDataException("The tool's folder does not exist on the peer that runs the tool.");
         }
 
         return _indexes.GetOrAdd(folder, f => new Lazy<DocumentIndex>(() => new DocumentIndex(f, beginWork))).Value;
@@ -110,9 +110,9 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
                 .SearchAsync(words, parameters.GetStringOrNull("mode") != "any", parameters.GetClampedInt32("limit", 5, 50), cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, "Could not read the folder: " + e.Message);
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, "Could not read the folder: " + FailureReasons.Describe(e));
         }
 
         var text = new StringBuilder();
@@ -204,9 +204,9 @@ internal sealed class DocsReadTool(DocumentIndexCache folders) : IBuiltinTool
                 ? ToolRunResult.Success(string.Join("\n\n", passages))
                 : ToolRunResult.Failure(ErrorCodes.InvalidParams, $"'{file}' has no text under the heading '{section}'.");
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, "Could not read the document: " + e.Message);
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, "Could not read the document: " + FailureReasons.Describe(e));
         }
     }
 }

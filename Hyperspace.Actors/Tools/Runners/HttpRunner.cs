@@ -104,7 +104,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {e.Message}");
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}");
         }
     }
 

@@ -95,7 +95,8 @@ internal sealed class TableQueryTool(ToolFolders files) : IBuiltinTool
         }
         catch (Exception e) when (e is SqliteException or IOException or InvalidDataException or UnauthorizedAccessException or CsvHelper.CsvFormatException)
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"Could not read the file as a table: {e.Message}");
+            var reason = e is IOException or UnauthorizedAccessException ? FailureReasons.Describe(e) : e.Message;
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"Could not read the file as a table: {reason}");
         }
     }
 

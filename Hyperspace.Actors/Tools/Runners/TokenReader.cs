@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners;
@@ -39,7 +40,7 @@ internal sealed class TokenReader(Stream body, bool isEventStream)
             catch (Exception e) when (e is IOException or HttpRequestException or InvalidDataException)
             {
                 _ended = true;
-                return new ToolToken("", ErrorText.Format(ErrorCodes.ToolFailed, $"The endpoint's stream failed: {e.Message}"));
+                return new ToolToken("", ErrorText.Format(ErrorCodes.ToolFailed, $"The endpoint's stream failed: {FailureReasons.Describe(e)}"));
             }
 
             _ended = line is null;

@@ -8,12 +8,10 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <summary>The folders from which tools may read files. Hidden files, links and the peer's data directory are always blocked.</summary>
 /// <param name="folders">The full paths of the allowed folders.</param>
 /// <param name="dataDirectory">The peer's data directory, which contains private keys.</param>
-internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDirectory)
+/// <param name="isOffered">Whether other peers can call the tool. Errors then omit the paths of the folders.</param>
+internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDirectory, bool isOffered = false)
 {
     private const int MaxListed = 20;
-
-    // The same limit that Linux applies to symbolic links in one path.
-    private const int MaxLinks = 40;
 
     // Skipped because it holds large amounts of third-party code.
     private const string PackagesFolder = "node_modules";
@@ -31,7 +29,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     /// own agents can call may read the same folders as those agents. Any other tool has no folder access.
     /// </summary>
     public ToolFolders ForConfiguration(JsonElement configuration) =>
-        configuration.GetStringOrNull("folder") is { } folder ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory)
+        configuration.GetStringOrNull("folder") is { } folder
+            ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory, isOffered: true)
         : configuration.GetBooleanOrFalse(LocalSetting) ? this
         : new ToolFolders([], dataDirectory);
 
@@ -54,6 +53,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     /// <summary>The first allowed folder, or null if there is none.</summary>
     public string? First => folders.Count > 0 ? folders[0] : null;
 
+    private string FolderNames => isOffered ? "the tool's folder" : string.Join(", ", folders);
+
     /// <summary>Resolves a path to an existing file or folder that tools may read. Returns the full path or a refusal.</summary>
     /// <param name="path">An absolute path, or a path relative to one of the allowed folders.</param>
     public (string? Path, Refusal? Refusal) Resolve(string path)
@@ -63,14 +64,17 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
             return Refused(NoAccessMessage);
         }
 
-        var candidates = folders.Select(folder => (Folder: folder, Full: Path.GetFullPath(path, folder))).Where(c => IsInside(c.Folder, c.Full)).ToList();
+        var candidates = folders
+            .Select(folder => (Folder: folder, Full: Path.GetFullPath(path, folder)))
+            .Where(c => FilePaths.IsInside(c.Folder, c.Full))
+            .ToList();
         if (candidates.Count == 0)
         {
-            return Refused($"'{path}' is outside the folders that tools may read: {string.Join(", ", folders)}. Add a folder with --tool-folder DIR.");
+            return Refused($"'{path}' is outside the folders that tools may read: {FolderNames}. Add a folder with --tool-folder DIR.");
         }
 
         var existing = candidates.Find(c => Path.Exists(c.Full));
-        return existing.Full is null ? Refused($"'{path}' was not found in {string.Join(", ", folders)}.")
+        return existing.Full is null ? Refused($"'{path}' was not found in {FolderNames}.")
             : IsBlocked(existing.Folder, existing.Full)
                 ? Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.")
             : (existing.Full, null);
@@ -80,13 +84,13 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     /// Returns whether a path is inside a folder that tools may read. Does not check whether the path itself is blocked, for example because it is a hidden
     /// file.
     /// </summary>
-    public bool Contains(string path) => folders.Any(folder => IsInside(folder, path));
+    public bool Contains(string path) => folders.Any(folder => FilePaths.IsInside(folder, path));
 
     /// <summary>
     /// Converts a full path to the relative path that is shown in tool results. The result is relative to the allowed folder that contains the file.
     /// </summary>
     public string GetRelativeName(string path) =>
-        folders.FirstOrDefault(folder => IsInside(folder, path)) is { } folder ? Path.GetRelativePath(folder, path).Replace('\\', '/') : path;
+        folders.FirstOrDefault(folder => FilePaths.IsInside(folder, path)) is { } folder ? Path.GetRelativePath(folder, path).Replace('\\', '/') : path;
 
     /// <summary>Enumerates the full paths of the files under an allowed folder, skipping installed packages.</summary>
     public IEnumerable<string> EnumerateFiles(string folder) =>
@@ -131,26 +135,7 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     }
 
     // Resolve links first, because the data directory or a folder may have been specified through a link.
-    private bool IsInDataDirectory(string path) => IsInside(ResolveLinks(Path.GetFullPath(dataDirectory)), ResolveLinks(path));
-
-    private static string ResolveLinks(string path, int links = 0)
-    {
-        if (links == MaxLinks || Path.GetDirectoryName(path) is not { } parent)
-        {
-            return path;
-        }
-
-        var folder = ResolveLinks(parent, links);
-        var resolved = Path.GetFullPath(Path.Combine(folder, Path.GetFileName(path)));
-        return new FileInfo(resolved).LinkTarget is { } target ? ResolveLinks(Path.Combine(folder, target), links + 1) : resolved;
-    }
-
-    private static bool IsInside(string folder, string path) =>
-        Path.GetRelativePath(folder, path) is var relative
-        && relative != ".."
-        && !relative.StartsWith("../", StringComparison.Ordinal)
-        && !relative.StartsWith(@"..\", StringComparison.Ordinal)
-        && !Path.IsPathRooted(relative);
+    private bool IsInDataDirectory(string path) => FilePaths.IsInside(FilePaths.ResolveLinks(Path.GetFullPath(dataDirectory)), FilePaths.ResolveLinks(path));
 
     private static (string?, Refusal?) Refused(string message) => (null, new Refusal(ErrorCodes.InvalidParams, message));
 }

@@ -108,8 +108,8 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search) : IBuilt
                 null,
                 ToolRunResult.Failure(
                     ErrorCodes.ToolFailed,
-                    $"The search request to {endpoint.Host} failed. "
-                        + $"Check that this machine is online, or choose another search endpoint with --search-url. Reason: {refusal!.Message}"
+                    "The search request failed. Check that this machine is online, or choose another search endpoint with --search-url. "
+                        + $"Reason: {refusal!.Message.Replace(endpoint.Host, "[search endpoint]", StringComparison.OrdinalIgnoreCase)}"
                 )
             );
         }
@@ -120,7 +120,7 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search) : IBuilt
         }
         catch (Exception e) when (e is JsonException or InvalidDataException)
         {
-            return (null, ToolRunResult.Failure(ErrorCodes.ToolFailed, $"{endpoint} did not return a supported search response: {e.Message}"));
+            return (null, ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The search endpoint did not return a supported search response: {e.Message}"));
         }
     }
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
@@ -67,9 +68,9 @@ internal static class LinterRunner
             // The exit code is ambiguous: linters exit with code 1 when they have findings, and some also do on failure.
             return new LinterReview(linter, files, findings, findings.Count == 0 && errors.Length > 0 ? Truncation.ToLength(errors.Trim(), 500) : null);
         }
-        catch (Exception e) when (e is Win32Exception or JsonException or IOException)
+        catch (Exception e) when (e is Win32Exception or JsonException or IOException or InvalidDataException)
         {
-            return new LinterReview(linter, files, [], e.Message);
+            return new LinterReview(linter, files, [], FailureReasons.Describe(e));
         }
         finally
         {
@@ -111,7 +112,7 @@ internal static class LinterRunner
                 )
                 .ConfigureAwait(false);
             return read.Any(stream => stream.IsCut)
-                ? throw new IOException("the output is too large; review fewer files at a time.")
+                ? throw new InvalidDataException("the output is too large; review fewer files at a time.")
                 : (Encoding.UTF8.GetString(read[0].Bytes), Encoding.UTF8.GetString(read[1].Bytes));
         }
         finally

@@ -1,0 +1,29 @@
+namespace Hyperspace.Actors.Tools.Common;
+
+/// <summary>Path operations for access checks.</summary>
+internal static class FilePaths
+{
+    /// <summary>The maximum number of symbolic links in one path. Linux applies the same limit.</summary>
+    public const int MaxLinks = 40;
+
+    /// <summary>Returns a full path with all symbolic links resolved. The path does not need to exist.</summary>
+    public static string ResolveLinks(string path, int links = 0)
+    {
+        if (links == MaxLinks || Path.GetDirectoryName(path) is not { } parent)
+        {
+            return path;
+        }
+
+        var folder = ResolveLinks(parent, links);
+        var resolved = Path.GetFullPath(Path.Combine(folder, Path.GetFileName(path)));
+        return new FileInfo(resolved).LinkTarget is { } target ? ResolveLinks(Path.Combine(folder, target), links + 1) : resolved;
+    }
+
+    /// <summary>Returns whether a path is a folder itself or lies below it. Links are not resolved.</summary>
+    public static bool IsInside(string folder, string path) =>
+        Path.GetRelativePath(folder, path) is var relative
+        && relative != ".."
+        && !relative.StartsWith("../", StringComparison.Ordinal)
+        && !relative.StartsWith(@"..\", StringComparison.Ordinal)
+        && !Path.IsPathRooted(relative);
+}
