@@ -90,10 +90,16 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 
     private void Register(ToolCommands.RegisterMcpServer command)
     {
-        var spec = new McpServerSpec(command.Url, command.Args, command.Env) { Headers = command.Headers };
+        var spec = new McpServerSpec(command.Url, command.Args, command.Env) { Headers = command.Headers, Sandbox = command.Sandbox };
         if (spec.Validate() is { } refusal)
         {
             Sender.Tell(refusal);
+            return;
+        }
+
+        if (_servers.Sandbox.Validate(command.Sandbox) is { } problem)
+        {
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, problem));
             return;
         }
 

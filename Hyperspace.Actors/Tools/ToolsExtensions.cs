@@ -24,6 +24,7 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Prices;
@@ -124,7 +125,7 @@ public static class ToolsExtensions
         system.CloseAfterTermination(agents.Dispose);
         var log = Logging.GetLogger(system, typeof(ToolsActor));
         var beginWork = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
-        var servers = new McpServerPool(peer.Time, warning => log.Warning("{0}", warning), beginWork);
+        var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning), beginWork);
         var status = peer.Options.Database?.Status ?? new ProcessStatus();
         var processes = new StandbyProcesses(status);
         var standby = Listen(system, peer, processes, status);

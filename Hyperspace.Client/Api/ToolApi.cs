@@ -183,6 +183,9 @@ public sealed record ToolStream(
 /// Whether the stdio server keeps no state between calls, in memory or in files. If true, several processes of this peer may each run an instance and share the
 /// calls.
 /// </param>
+/// <param name="AllowRead">The absolute paths of the files and folders that a stdio server may read in its sandbox. The data directory stays hidden.</param>
+/// <param name="AllowWrite">The absolute paths of the files and folders that a stdio server may read and write in its sandbox.</param>
+/// <param name="NoSandbox">Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's keys.</param>
 [Method("bridge.registerMCPServer"), Repeatable]
 public sealed record BridgeRegisterMcpServer(
     [MaxLength(4096)] string Url,
@@ -194,7 +197,10 @@ public sealed record BridgeRegisterMcpServer(
     [CurrencyCode] string Currency = "USDC",
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null,
     [Range(1, 600_000)] int? StartTimeoutMs = null,
-    bool Stateless = false
+    bool Stateless = false,
+    [MaxLength(64), MaxItemLength(4096)] IReadOnlyList<string>? AllowRead = null,
+    [MaxLength(64), MaxItemLength(4096)] IReadOnlyList<string>? AllowWrite = null,
+    bool NoSandbox = false
 ) : IRequest<BridgedTools>;
 
 /// <summary>Identifies a tool that was registered, changed or unregistered.</summary>
@@ -301,12 +307,14 @@ public sealed record Receipt(string ChannelId, string RequestId, decimal Accepte
 /// </param>
 /// <param name="Available">The names of the server's tools. Present only if the request listed no tools.</param>
 /// <param name="Note">Instructions for offering the available tools. Present only if the request listed no tools.</param>
+/// <param name="Warning">A warning that the server runs without a sandbox because none is available. Absent otherwise.</param>
 public sealed record BridgedTools(
     IReadOnlyList<string> ToolIds,
     IReadOnlyList<string> Skipped,
     IReadOnlyList<string> Withdrawn,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? Available = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Note = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Note = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Warning = null
 );
 
 /// <summary>A batch of tokens from a streaming tool call.</summary>

@@ -67,7 +67,11 @@ public sealed record McpServerList(IReadOnlyList<McpServerStatus> Servers);
 /// <param name="Problem">The reason that the server is unavailable, without secrets, or null if the server is available.</param>
 /// <param name="NeedsCredentials">Whether the server rejected the configured credentials.</param>
 /// <param name="StartingFor">The time since the server began starting, or null if it is not starting.</param>
-public sealed record McpServerStatus(string Name, string? Problem = null, bool NeedsCredentials = false, TimeSpan? StartingFor = null);
+public sealed record McpServerStatus(string Name, string? Problem = null, bool NeedsCredentials = false, TimeSpan? StartingFor = null)
+{
+    /// <summary>The reason why a stdio server runs without a sandbox, or null if it has a sandbox or the user disabled the sandbox.</summary>
+    public string? MissingSandboxReason { get; init; }
+}
 
 /// <summary>Commands for the tool registry.</summary>
 public static class ToolCommands
@@ -117,6 +121,9 @@ public static class ToolCommands
 
         /// <summary>HTTP headers to send with every request to an HTTP server. Like <see cref="Env"/>, the headers are treated as secrets.</summary>
         public IReadOnlyDictionary<string, string> Headers { get; init; } = new Dictionary<string, string>();
+
+        /// <summary>The sandbox settings of a stdio server.</summary>
+        public SandboxSettings Sandbox { get; init; } = SandboxSettings.Default;
 
         /// <summary>Whether the server keeps no state between calls. If true, several processes of this peer may each run an instance.</summary>
         public bool IsStateless { get; init; }

@@ -5,9 +5,11 @@ using Akka.Event;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Tests.Clusters;
@@ -75,6 +77,18 @@ public sealed class FollowerToolCallTests : IClassFixture<McpServersFixture>, IA
     }
 
     [SkippableFact]
+    public async Task Follower_runs_the_server_in_a_sandbox()
+    {
+        Skip.If(SandboxStatus.UnavailableReason is not null, SandboxStatus.UnavailableReason);
+        await _bridge.RegisterAsync(_partner.Node("working-server.mjs") with { Sandbox = SandboxSettings.Default });
+        _waiting.Add(_bridge.CallAsync(Wait, new { file = Released }, _stop.Token));
+        _worker.Begin();
+
+        // Only the follower creates this folder, and only for a sandbox.
+        await Eventually.TrueAsync(async () => (await _bridge.CallAsync(Where)).Ok && Directory.Exists(Path.Combine(_data.FullName, McpSandbox.HomesFolder)));
+    }
+
+    [SkippableFact]
     public async Task Cancellation_propagates_to_the_follower()
     {
         await StartBothAsync();
@@ -137,7 +151,8 @@ public sealed class FollowerToolCallTests : IClassFixture<McpServersFixture>, IA
     /// </summary>
     private async Task StartBothAsync()
     {
-        var spec = _partner.Node("working-server.mjs");
+        // The tests need the real process IDs.
+        var spec = _partner.Node("working-server.mjs") with { Sandbox = SandboxSettings.Disabled };
         await _bridge.RegisterAsync(spec);
         var here = $"{await _bridge.ProcessOf(spec)} {Environment.ProcessId}";
         _waiting.Add(_bridge.CallAsync(Wait, new { file = Released }, _stop.Token));

@@ -42,6 +42,9 @@ public class StandbyProcessesTests(PostgresServer server, McpServersFixture part
                     ["tools"] = new JsonArray("*"),
                     ["price"] = PaidPair.Price,
                     ["stateless"] = true,
+
+                    // The test needs the real process IDs.
+                    ["noSandbox"] = true,
                 }
             );
             var tools = registered!["toolIds"]!.AsArray().Select(id => id!.GetValue<string>()).ToList();

@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.Health;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -10,7 +12,7 @@ namespace Hyperspace.Tests.Doctor;
 /// <summary>Tests how <c>hyperspace doctor</c> reports unusable MCP servers.</summary>
 public sealed class McpDiagnosisTests : IAsyncDisposable
 {
-    private readonly McpServerPool _servers = new(TimeProvider.System);
+    private readonly McpServerPool _servers = new(TimeProvider.System, new McpSandbox(Path.Combine(Path.GetTempPath(), "unused")));
     private string _token = "Bearer good-token";
 
     public ValueTask DisposeAsync() => _servers.DisposeAsync();
@@ -40,6 +42,13 @@ public sealed class McpDiagnosisTests : IAsyncDisposable
         var finding = await FindAsync(spec);
         Assert.StartsWith("MCP server 'mail' and its tools are unavailable: ", finding!.Problem, StringComparison.Ordinal);
         Assert.Contains("/no/such/command", finding.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Server_without_an_available_sandbox_is_a_warning_with_the_reason()
+    {
+        var finding = PeerDiagnosis.ToFinding(new McpServerStatus("mail") { MissingSandboxReason = "Install it." })!;
+        Assert.Equal(("warning", "Install it."), (finding.Severity, finding.Remedy));
     }
 
     private async Task<Finding?> FindAsync(McpServerSpec spec) => PeerDiagnosis.ToFinding(await _servers.CheckAsync(spec.Key, "mail"));

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Tests.Host;
@@ -22,6 +23,21 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
         answer = await RegisterAsync(partner.Filesystem(folder.FullName), ["read_text_file"]);
         Assert.Single(answer["toolIds"]!.AsArray());
         folder.Delete(recursive: true);
+    }
+
+    [SkippableFact]
+    public async Task Filesystem_server_that_serves_the_whole_disk_cannot_read_the_keys_of_the_peer()
+    {
+        Skip.If(SandboxStatus.UnavailableReason is not null, SandboxStatus.UnavailableReason);
+        var answer = await RegisterAsync(partner.Filesystem("/") with { Sandbox = null }, ["read_text_file"]);
+        Assert.Null(answer["warning"]);
+        var tool = answer["toolIds"]![0]!.GetValue<string>();
+        await InvokeAsync(tool, new JsonObject { ["path"] = "/etc/passwd" });
+        foreach (var file in (string[])[Path.Combine(peer.DataDirectory, "wallet.key"), Path.Combine(peer.DataDirectory, "api-token")])
+        {
+            Assert.True(File.Exists(file));
+            await InvokeAsync(tool, new JsonObject { ["path"] = file }, succeeds: false);
+        }
     }
 
     [SkippableFact]
@@ -81,12 +97,13 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
                 ["url"] = spec.Url,
                 ["args"] = JsonSerializer.SerializeToNode(spec.Args),
                 ["env"] = JsonSerializer.SerializeToNode(spec.Env),
+                ["allowRead"] = JsonSerializer.SerializeToNode(spec.Sandbox?.AllowRead),
                 ["tools"] = JsonSerializer.SerializeToNode(tools),
                 ["startTimeoutMs"] = startTimeoutMs,
             }
         );
 
-    private async Task InvokeAsync(string toolId, JsonObject parameters)
+    private async Task InvokeAsync(string toolId, JsonObject parameters, bool succeeds = true)
     {
         var session = (await peer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
             "id"
@@ -100,7 +117,7 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
                 ["sessionId"] = session,
             }
         );
-        Assert.True(answer["result"]?["ok"]?.GetValue<bool>(), answer.ToJsonString());
+        Assert.True(answer["result"]?["ok"]?.GetValue<bool>() == succeeds, answer.ToJsonString());
     }
 
     private async Task<IReadOnlyList<string>> NamesAsync() =>

@@ -4,10 +4,12 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -31,7 +33,11 @@ public sealed class McpServersFixture : IAsyncLifetime
 
     internal McpServerSpec Everything() => Node("node_modules/@modelcontextprotocol/server-everything/dist/index.js", "stdio");
 
-    internal McpServerSpec Filesystem(string folder) => Node("node_modules/@modelcontextprotocol/server-filesystem/dist/index.js", folder);
+    internal McpServerSpec Filesystem(string folder) =>
+        Node("node_modules/@modelcontextprotocol/server-filesystem/dist/index.js", folder) with
+        {
+            Sandbox = new SandboxSettings([folder], []),
+        };
 
     /// <summary>Returns the spec of a server built on the Rust SDK. Its binary is installed for only one platform.</summary>
     internal McpServerSpec Cortex()
@@ -115,11 +121,12 @@ public sealed class McpServersFixture : IAsyncLifetime
 /// <summary>Drives the MCP bridge as the tool registry does: registers servers, tracks their tools and calls them.</summary>
 internal sealed class McpBridge : IAsyncDisposable
 {
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("hyperspace-bridge-");
     private readonly McpRunner _runner;
 
     public McpBridge(TimeProvider? time = null, StandbyProcesses? processes = null)
     {
-        Servers = new McpServerPool(time ?? TimeProvider.System);
+        Servers = new McpServerPool(time ?? TimeProvider.System, new McpSandbox(_data.FullName));
         _runner = new McpRunner(Servers, processes ?? new StandbyProcesses(new ProcessStatus()));
     }
 
@@ -161,5 +168,9 @@ internal sealed class McpBridge : IAsyncDisposable
 
     public async Task<int?> ProcessOf(McpServerSpec spec) => (await Servers.ConnectAsync(spec.Key, CancellationToken.None)).Connection?.ProcessId;
 
-    public ValueTask DisposeAsync() => Servers.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await Servers.DisposeAsync();
+        _data.Delete(recursive: true);
+    }
 }

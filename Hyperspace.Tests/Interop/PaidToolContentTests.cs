@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Tests.CommandLine;
@@ -84,6 +85,7 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
             {
                 ["url"] = spec.Url,
                 ["args"] = new JsonArray([.. spec.Args.Select(a => (JsonNode?)a)]),
+                ["allowRead"] = JsonSerializer.SerializeToNode(spec.Sandbox?.AllowRead),
                 ["tools"] = new JsonArray([.. tools.Select(t => (JsonNode?)t)]),
                 ["price"] = PaidPair.Price,
             }

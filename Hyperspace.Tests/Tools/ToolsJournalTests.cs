@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -42,6 +43,14 @@ public class ToolsJournalTests
     };
 
     public static TheoryData<string> Manifests => [.. ToolsJournal.Format.Manifests];
+
+    [Fact]
+    public void Sandbox_settings_survive_the_conversion_to_an_entry()
+    {
+        var spec = Server.Spec with { Sandbox = new SandboxSettings(["/read"], ["/write"], IsDisabled: true) };
+        Assert.True(spec.IsSame(spec with { Sandbox = spec.Sandbox.ToEntry().ToSettings() }));
+        Assert.False(spec.IsSame(spec with { Sandbox = SandboxSettings.Disabled }));
+    }
 
     [Theory]
     [MemberData(nameof(Manifests))]

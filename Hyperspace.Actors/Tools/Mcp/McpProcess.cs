@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
@@ -60,7 +61,7 @@ internal sealed class McpProcess : IAsyncDisposable
     /// <summary>The server's standard output, which carries responses.</summary>
     public Stream Output => _process.StandardOutput.BaseStream;
 
-    /// <summary>The operating system's process id.</summary>
+    /// <summary>The operating system's process id. For a sandboxed server, this is the id of bubblewrap.</summary>
     public int Id => _process.Id;
 
     /// <summary>Whether the process has exited or been disposed.</summary>
@@ -80,10 +81,10 @@ internal sealed class McpProcess : IAsyncDisposable
 
     /// <summary>
     /// Starts the MCP server's process. The process gets the environment variables that are configured for the server, plus a few variables inherited from this
-    /// peer.
+    /// peer. The process runs in the sandbox, unless the sandbox is disabled or unavailable.
     /// </summary>
     /// <exception cref="IOException">The process could not be started.</exception>
-    public static McpProcess Start(McpServerSpec spec)
+    public static McpProcess Start(McpServerSpec spec, McpSandbox sandbox)
     {
         var start = new ProcessStartInfo(spec.Command!)
         {
@@ -108,18 +109,27 @@ internal sealed class McpProcess : IAsyncDisposable
             }
         }
 
-        foreach (var (name, value) in spec.Env)
-        {
-            start.Environment[name] = value;
-        }
-
+        var (isSandboxed, advice) = (
+            McpSandbox.IsUsed(spec.Sandbox),
+            spec.Command!.Contains(' ', StringComparison.Ordinal) ? " (pass its arguments separately in args)" : ""
+        );
         try
         {
-            return new McpProcess(Process.Start(start) ?? throw new IOException($"Could not start '{spec.Command}'."));
+            if (isSandboxed)
+            {
+                start.FileName = ProgramFiles.FindExecutable(spec.Command) ?? throw new Win32Exception("No executable file with this name was found.");
+                sandbox.Wrap(start, spec.Key, spec.Sandbox);
+            }
+
+            foreach (var (name, value) in spec.Env)
+            {
+                start.Environment[name] = value;
+            }
+
+            return new McpProcess(isSandboxed ? Bubblewrap.Start(start) : Process.Start(start)!);
         }
-        catch (Win32Exception e)
+        catch (Exception e) when (e is Win32Exception or UnauthorizedAccessException)
         {
-            var advice = spec.Command!.Contains(' ', StringComparison.Ordinal) ? " (pass its arguments separately in args)" : "";
             throw new IOException($"Could not start '{spec.Command}'{advice}: {e.Message}", e);
         }
     }

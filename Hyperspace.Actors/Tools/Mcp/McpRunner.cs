@@ -3,6 +3,8 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 using Hyperspace.Actors.Tools.Runners;
@@ -106,7 +108,7 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
 
                 return ToolRunResult.Failure(
                     ErrorCodes.BridgeFailed,
-                    $"The connection to the MCP server failed, so it is unknown whether the tool ran: {e.Message}"
+                    $"The connection to the MCP server failed, so it is unknown whether the tool ran: {FailureReasons.Describe(e)}"
                 );
             }
         }
@@ -154,6 +156,7 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
             Url = spec.Url,
             Args = { spec.Args },
             Env = { spec.Env.ToDictionary() },
+            Sandbox = spec.Sandbox.ToEntry(),
             Tool = config.Tool,
             Pin = config.Pin,
             Parameters = parameters,

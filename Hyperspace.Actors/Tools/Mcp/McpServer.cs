@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 
@@ -10,6 +11,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// s to 30 s.
 /// </summary>
 /// <param name="spec">The server's connection settings.</param>
+/// <param name="sandbox">The sandbox for a stdio server.</param>
 /// <param name="time">The time provider.</param>
 /// <param name="previous">Completes when the instance that this one replaces has stopped. Two instances must not run concurrently.</param>
 /// <param name="onToolsListed">Invoked whenever the tool list changes.</param>
@@ -17,6 +19,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// <param name="beginWork">Reports startup progress. Launchers such as npx download the server first, which can be slow.</param>
 internal sealed class McpServer(
     McpServerSpec spec,
+    McpSandbox sandbox,
     TimeProvider time,
     Task previous,
     Action<IReadOnlyCollection<McpTool>> onToolsListed,
@@ -39,6 +42,9 @@ internal sealed class McpServer(
 
     /// <summary>The server's connection settings.</summary>
     public McpServerSpec Spec => spec;
+
+    /// <summary>The reason why a stdio server runs without the sandbox that it should have, or null. An explicit opt-out is not reported.</summary>
+    public string? MissingSandboxReason => spec is { Command: not null, Sandbox: not { IsDisabled: true } } ? Bubblewrap.UnavailableReason : null;
 
     /// <summary>Whether the server is connected.</summary>
     public bool IsConnected
@@ -110,7 +116,7 @@ internal sealed class McpServer(
 
                 var broken = _connection;
                 _connection = null;
-                _handshake = new McpServerHandshake(spec, time, onToolsListed);
+                _handshake = new McpServerHandshake(spec, sandbox, time, onToolsListed);
                 _opening = Task.Run(() => OpenAsync(_handshake, broken), CancellationToken.None);
             }
 
@@ -156,7 +162,7 @@ internal sealed class McpServer(
         try
         {
             await connection.RelistAsync(limit.Token).ConfigureAwait(false);
-            return new McpServerStatus(name);
+            return new McpServerStatus(name) { MissingSandboxReason = MissingSandboxReason };
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
@@ -211,6 +217,11 @@ internal sealed class McpServer(
         if (broken is not null)
         {
             await broken.DisposeAsync().ConfigureAwait(false);
+        }
+
+        if (MissingSandboxReason is { } reason)
+        {
+            warn($"MCP server {spec.Label} runs without a sandbox and can read this peer's keys. {reason}");
         }
 
         using var limit = new CancellationTokenSource(McpServerSpec.StartupTimeout, time);

@@ -1,4 +1,5 @@
 using System.Net;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 
@@ -9,7 +10,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// requests while it starts up. If both attempts fail for an HTTP server, <c>initialize</c> is therefore tried again. The last resort for an HTTP server is the
 /// older HTTP+SSE transport from 2024. See docs/decisions/ADR-0029-mcp-initialize-first.md.
 /// </summary>
-internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, Action<IReadOnlyCollection<McpTool>> onToolsListed)
+internal sealed class McpServerHandshake(McpServerSpec spec, McpSandbox sandbox, TimeProvider time, Action<IReadOnlyCollection<McpTool>> onToolsListed)
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly HandshakeKind[] StdioHandshakes = [HandshakeKind.Initialize, HandshakeKind.Discover];
@@ -59,14 +60,18 @@ internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, 
         }
 
         var stderrNote = StderrTail is { Length: > 0 } stderr ? $" Last server output: {stderr}" : "";
-        throw new IOException(string.Join(" Then: ", failures.Distinct()) + stderrNote, last);
+        var sandboxNote =
+            _process is not null && McpSandbox.IsUsed(spec.Sandbox)
+                ? " The server ran in a sandbox. If it needs more files, grant them with allowRead or allowWrite."
+                : "";
+        throw new IOException(string.Join(" Then: ", failures.Distinct()) + sandboxNote + stderrNote, last);
     }
 
     private async Task<McpConnection> OpenAsync(HandshakeKind handshake, CancellationToken cancellationToken)
     {
         if (spec.Command is not null)
         {
-            var process = McpProcess.Start(spec);
+            var process = McpProcess.Start(spec, sandbox);
             _process = process;
             var pipe = new StreamClientTransport(process.Input, new McpMessageStream(process.Output, McpFraming.Lines));
             return await OpenAsync(handshake, pipe, process, cancellationToken).ConfigureAwait(false);

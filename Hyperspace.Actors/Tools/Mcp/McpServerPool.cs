@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using ModelContextProtocol;
@@ -9,14 +10,18 @@ namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>The pool of this peer's MCP servers. Each server is identified by a key and has one connection.</summary>
 /// <param name="time">The time provider.</param>
+/// <param name="sandbox">The sandbox for stdio servers.</param>
 /// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>
 /// <param name="beginWork">Reports the progress of a server's startup.</param>
-internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = null, BeginWork? beginWork = null) : IAsyncDisposable
+internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Action<string>? warn = null, BeginWork? beginWork = null) : IAsyncDisposable
 {
     /// <summary>The maximum time that a call waits for a server to start.</summary>
     private static readonly TimeSpan StartupWaitTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, McpServer> _servers = new(StringComparer.Ordinal);
+
+    /// <summary>The sandbox for stdio servers.</summary>
+    public McpSandbox Sandbox => sandbox;
 
     /// <summary>The keys of the servers in the pool.</summary>
     public IReadOnlyCollection<string> Keys => [.. _servers.Keys];
@@ -26,7 +31,7 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
 
     /// <summary>
     /// Adds a server to the pool without starting it. Tool configurations refer to the server by its key. If the pool already has this server with different
-    /// environment variables or headers, the old instance is stopped and replaced.
+    /// settings, the old instance is stopped and replaced.
     /// </summary>
     public void Add(McpServerSpec spec)
     {
@@ -35,7 +40,7 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
         if (known?.Spec.IsSame(spec) != true)
         {
             var previous = known?.DisposeAsync().AsTask() ?? Task.CompletedTask;
-            _servers[key] = new McpServer(spec, time, previous, tools => OnToolsListed?.Invoke(key, tools), warn ?? (_ => { }), beginWork);
+            _servers[key] = new McpServer(spec, sandbox, time, previous, tools => OnToolsListed?.Invoke(key, tools), warn ?? (_ => { }), beginWork);
         }
     }
 

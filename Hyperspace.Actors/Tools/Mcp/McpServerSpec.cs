@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
@@ -29,6 +30,9 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
 
     /// <summary>The headers to add to each request to an HTTP server.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>The sandbox settings of a stdio server, or null if an older version registered the server.</summary>
+    public SandboxSettings? Sandbox { get; init; }
 
     /// <summary>The key that identifies the server on this peer. Specs with the same URL and arguments have the same key.</summary>
     public string Key => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(new object[] { Url, Args }))))[..16];
@@ -61,6 +65,10 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
                 ErrorCodes.InvalidParams,
                 "An HTTP server does not accept args or env. Use headers instead."
             ),
+            { Endpoint: not null, Sandbox: { AllowRead.Count: > 0 } or { AllowWrite.Count: > 0 } } => new Refusal(
+                ErrorCodes.InvalidParams,
+                "An HTTP server does not run in this peer's sandbox. Omit allowRead and allowWrite."
+            ),
             { Endpoint: not null } when Headers.Keys.FirstOrDefault(name => !IsValidHeader(name, Headers[name])) is { } bad => new Refusal(
                 ErrorCodes.InvalidParams,
                 $"Invalid header '{bad}'. Either its name or value is malformed, or the header is reserved for the HTTP client."
@@ -69,8 +77,8 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
             _ => new Refusal(ErrorCodes.InvalidParams, "Invalid server url: expected stdio://COMMAND, http://… or https://…."),
         };
 
-    /// <summary>Returns whether both specs have the same server, environment and headers.</summary>
-    public bool IsSame(McpServerSpec other) => Key == other.Key && IsSame(Env, other.Env) && IsSame(Headers, other.Headers);
+    /// <summary>Returns whether both specs have the same server, environment, headers and sandbox settings.</summary>
+    public bool IsSame(McpServerSpec other) => Key == other.Key && IsSame(Env, other.Env) && IsSame(Headers, other.Headers) && IsSame(Sandbox, other.Sandbox);
 
     /// <summary>
     /// Removes the values of the server's environment variables and headers from text that the server produced, because those values may be secrets.
@@ -85,6 +93,11 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
 
     private static bool IsSame(IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
         one.Count == other.Count && one.All(e => other.TryGetValue(e.Key, out var value) && value == e.Value);
+
+    private static bool IsSame(SandboxSettings? one, SandboxSettings? other) =>
+        one is null || other is null
+            ? one == other
+            : one.IsDisabled == other.IsDisabled && one.AllowRead.SequenceEqual(other.AllowRead) && one.AllowWrite.SequenceEqual(other.AllowWrite);
 
     private static bool IsValidHeader(string name, string value)
     {

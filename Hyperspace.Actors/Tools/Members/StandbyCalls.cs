@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 using Hyperspace.Contracts;
@@ -18,11 +19,12 @@ namespace Hyperspace.Actors.Tools.Members;
 /// </summary>
 /// <param name="link">The connection to the leader.</param>
 /// <param name="status">Tracks the number of calls running in this process.</param>
+/// <param name="sandbox">The sandbox for the servers.</param>
 /// <param name="time">The time provider.</param>
 /// <param name="warn">Receives warnings, with secrets redacted.</param>
-internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeProvider time, Action<string> warn)
+internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, McpSandbox sandbox, TimeProvider time, Action<string> warn)
 {
-    private readonly StandbyServers _servers = new(time, warn);
+    private readonly StandbyServers _servers = new(time, sandbox, warn);
     private readonly ConcurrentDictionary<ulong, Running> _calls = new();
 
     private sealed record Running(CancellationTokenSource Stop, Task Task);
@@ -77,7 +79,7 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
             return refused;
         }
 
-        var spec = new McpServerSpec(call.Url, [.. call.Args], call.Env);
+        var spec = new McpServerSpec(call.Url, [.. call.Args], call.Env) { Sandbox = call.Sandbox.ToSettings() };
         using var use = _servers.Take(spec);
         try
         {

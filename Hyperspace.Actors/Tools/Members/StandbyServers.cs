@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 
 namespace Hyperspace.Actors.Tools.Members;
 
@@ -16,10 +17,11 @@ internal sealed class StandbyServers : IAsyncDisposable
     private readonly ITimer _timer;
 
     /// <param name="time">The time provider.</param>
+    /// <param name="sandbox">The sandbox for the servers.</param>
     /// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>
-    public StandbyServers(TimeProvider time, Action<string> warn)
+    public StandbyServers(TimeProvider time, McpSandbox sandbox, Action<string> warn)
     {
-        (_time, All) = (time, new McpServerPool(time, warn));
+        (_time, All) = (time, new McpServerPool(time, sandbox, warn));
         _timer = time.CreateTimer(_ => EndUnused(), null, Look, Look);
     }
 

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 
 namespace Hyperspace.Actors.Tools.Members;
@@ -88,7 +89,7 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
         // The leader can change while the link to the previous leader is still open.
         await using var moved = time.CreateTimer(_ => CloseIfMoved(), null, Pause, Pause);
         _failures = 0;
-        await new StandbyCalls(link, status, time, warn).ServeAsync().ConfigureAwait(false);
+        await new StandbyCalls(link, status, new McpSandbox(dataDirectory), time, warn).ServeAsync().ConfigureAwait(false);
 
         void CloseIfMoved()
         {

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Journal;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -104,6 +105,7 @@ internal static class ToolsJournal
             Args = { server.Spec.Args },
             Env = { server.Spec.Env.ToDictionary() },
             Prefix = server.Prefix,
+            Sandbox = server.Spec.Sandbox.ToEntry(),
             Headers = { server.Spec.Headers.ToDictionary() },
             All = server.AllToolsOffer is not { } all
                 ? null
@@ -117,7 +119,14 @@ internal static class ToolsJournal
         };
 
     private static McpServerAdded FromEntry(McpServerEntry entry) =>
-        new(new McpServerSpec(entry.Url, [.. entry.Args], entry.Env.ToImmutableDictionary()) { Headers = entry.Headers.ToImmutableDictionary() }, entry.Prefix)
+        new(
+            new McpServerSpec(entry.Url, [.. entry.Args], entry.Env.ToImmutableDictionary())
+            {
+                Headers = entry.Headers.ToImmutableDictionary(),
+                Sandbox = entry.Sandbox.ToSettings(),
+            },
+            entry.Prefix
+        )
         {
             AllToolsOffer = entry.All is not { } all
                 ? null

@@ -79,6 +79,11 @@ internal sealed class PeerDiagnosis(
                 "If npx or uvx is downloading the server for the first time, wait for the download to finish. "
                     + "Otherwise, run the server's command manually to see why the server does not start."
             ),
+            { MissingSandboxReason: { } reason } => Findings.Warning(
+                "mcp",
+                $"No sandbox is available, so MCP server '{server.Name}' can read all of your files, including this peer's keys.",
+                reason
+            ),
             _ => null,
         };
 

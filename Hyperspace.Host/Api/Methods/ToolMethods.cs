@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -124,6 +125,7 @@ internal static class ToolMethods
                         Headers = request.Headers ?? None,
                         IsPriceOmitted = request.Price is null,
                         IsStateless = request.Stateless,
+                        Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox),
                         StartTimeout =
                             request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms)
                             : isCommand ? StdioStartTimeout
@@ -142,7 +144,10 @@ internal static class ToolMethods
                         registered.Available is null
                             ? null
                             : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
-                                + "run. You can also pass \"tools\":[\"*\"] to offer all of them."
+                                + "run. You can also pass \"tools\":[\"*\"] to offer all of them.",
+                        isCommand && !request.NoSandbox && SandboxStatus.UnavailableReason is { } reason
+                            ? $"No sandbox is available, so the server can read all of your files, including this peer's keys. {reason}"
+                            : null
                     );
                 }
             ),

@@ -156,6 +156,12 @@ internal static class ToolsCommand
                 "Declare that the MCP server keeps no state between calls. "
                 + "Each follower process in this peer's cluster can then run its own instance of the server.",
         };
+        var allowRead = CreateGrantOption("--allow-read", "Let the server command read a file or folder in its sandbox. Can be repeated.");
+        var allowWrite = CreateGrantOption("--allow-write", "Let the server command read and write a file or folder in its sandbox. Can be repeated.");
+        var noSandbox = new Option<bool>("--no-sandbox")
+        {
+            Description = "Run the server command without a sandbox. The server can then read all of your files, including the peer's keys.",
+        };
         var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
         return new Command("import", "Offer tools from an MCP server. Importing the same server again replaces the tools that you selected before.")
         {
@@ -164,6 +170,9 @@ internal static class ToolsCommand
             environment,
             header,
             stateless,
+            allowRead,
+            allowWrite,
+            noSandbox,
             price,
             tags,
         }.WithApiCall(
@@ -183,6 +192,9 @@ internal static class ToolsCommand
                         ["headers"] = ParseKeyValues(parsed.GetValue(header)!, ':'),
                         ["tools"] = ToJsonArray(parsed.GetValue(tool)!),
                         ["stateless"] = parsed.GetValue(stateless),
+                        ["allowRead"] = ToJsonArray(parsed.GetValue(allowRead)!.Select(path => path.FullName)),
+                        ["allowWrite"] = ToJsonArray(parsed.GetValue(allowWrite)!.Select(path => path.FullName)),
+                        ["noSandbox"] = parsed.GetValue(noSandbox),
                         ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
                         ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
                     },
@@ -215,6 +227,11 @@ internal static class ToolsCommand
         foreach (var skipped in result["skipped"]!.AsArray())
         {
             Console.Error.WriteLine(Print.EscapeLine(skipped!.GetValue<string>()));
+        }
+
+        if (result["warning"] is { } warning)
+        {
+            Console.Error.WriteLine($"Warning: {Print.EscapeLine(warning.GetValue<string>())}");
         }
     }
 
@@ -276,6 +293,14 @@ internal static class ToolsCommand
 
     private static Option<string[]> CreateCapabilityOption() =>
         new("--capability") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
+
+    private static Option<FileSystemInfo[]> CreateGrantOption(string name, string description) =>
+        new(name)
+        {
+            Description = description,
+            HelpName = "PATH",
+            DefaultValueFactory = _ => [],
+        };
 
     private static Option<string[]> CreateKeyValueOption(string name, char separator, string description)
     {

@@ -1,0 +1,177 @@
+using System.Diagnostics;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Mcp.Sandbox;
+
+/// <summary>
+/// Builds the file system that a stdio MCP server sees. It starts empty and receives the system folders, the server's program, a private home directory and the
+/// user's grants. Everything else is absent, including the data directory, the real home directory, /tmp, /run and other processes.
+/// </summary>
+/// <param name="dataDirectory">The peer's data directory.</param>
+/// <param name="homeDirectory">The user's home directory, or null to read it from the environment.</param>
+internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = null)
+{
+    /// <summary>The folder in the data directory that holds the servers' private home directories.</summary>
+    public const string HomesFolder = "mcp-homes";
+
+    private const string Temp = "/tmp";
+    private const string FallbackHome = "/home/sandbox";
+
+    // resolv.conf is often a link into /run.
+    private static readonly string[] SystemPaths =
+    [
+        "/usr",
+        "/bin",
+        "/sbin",
+        "/lib",
+        "/lib32",
+        "/lib64",
+        "/etc",
+        "/etc/resolv.conf",
+        "/opt",
+        "/sys",
+        "/nix/store",
+        "/home/linuxbrew/.linuxbrew",
+    ];
+
+    // A peer that runs as root owns these secrets. /etc/default holds the settings of the peer's service.
+    private static readonly string[] SystemSecrets = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/ssh", "/etc/ssl/private", "/etc/default"];
+
+    // Sorted from the weakest access to the strongest.
+    private enum Access
+    {
+        Hidden,
+        Link,
+        Read,
+        Write,
+        Private,
+    }
+
+    private string Data => Resolve(dataDirectory);
+
+    private string Home =>
+        (homeDirectory ?? Environment.GetEnvironmentVariable("HOME")) is ['/', _, ..] home ? Path.TrimEndingDirectorySeparator(home) : FallbackHome;
+
+    /// <summary>Returns whether a server with these settings runs in a sandbox on this machine.</summary>
+    public static bool IsUsed(SandboxSettings? settings) => settings is not { IsDisabled: true } && Bubblewrap.UnavailableReason is null;
+
+    /// <summary>Returns the reason why a grant is rejected, or null if all grants are valid.</summary>
+    public string? Validate(SandboxSettings settings) =>
+        settings
+            .AllowRead.Select(path => ValidateGrant(path, Access.Read))
+            .Concat(settings.AllowWrite.Select(path => ValidateGrant(path, Access.Write)))
+            .FirstOrDefault(problem => problem is not null);
+
+    /// <summary>Changes the start settings of a server, so that it runs in the sandbox.</summary>
+    /// <param name="start">The start settings. The file name must be a full path.</param>
+    /// <param name="key">The server's key, which names its private home directory.</param>
+    /// <param name="settings">The grants, or null for a server that an older version registered.</param>
+    /// <exception cref="IOException">A grant is invalid, or the private home directory cannot be created.</exception>
+    public void Wrap(ProcessStartInfo start, string key, SandboxSettings? settings)
+    {
+        // An older version had no grants, so the paths in the arguments stand in for them.
+        settings ??= new SandboxSettings([], [.. start.ArgumentList.Where(argument => ValidateGrant(argument, Access.Write) is null)]);
+        if (Validate(settings) is { } problem)
+        {
+            throw new IOException(problem);
+        }
+
+        var (privateHome, home, current) = (Path.Combine(Data, HomesFolder, key), Resolve(Home), Environment.CurrentDirectory);
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(privateHome)!);
+        PrivateFiles.CreateDirectory(privateHome);
+        var mounts = GetMounts(start, settings, privateHome);
+        foreach (var path in mounts.Select(mount => mount.Path).Append(current))
+        {
+            RemoveLinks(privateHome, home, path);
+        }
+
+        start.Environment["HOME"] = Home;
+        start.Environment.Remove("TMPDIR");
+        Bubblewrap.Wrap(
+            start,
+            [.. mounts.SelectMany(ToArguments), "--dir", current, "--chdir", current, "--proc", "/proc", "--dev", "/dev", "--remount-ro", "/"]
+        );
+    }
+
+    private static string Resolve(string path) => Path.TrimEndingDirectorySeparator(FilePaths.ResolveLinks(Path.GetFullPath(path)));
+
+    private static string[] ToArguments(Mount mount) =>
+        mount.Access switch
+        {
+            Access.Hidden => File.Exists(mount.Path) ? ["--ro-bind", "/dev/null", mount.Path] : ["--tmpfs", mount.Path],
+            Access.Link => ["--symlink", mount.Source, mount.Path],
+            Access.Read => ["--ro-bind", mount.Source, mount.Path],
+            _ => ["--bind", mount.Source, mount.Path],
+        };
+
+    // The server can plant links in its home directory. bubblewrap would follow them while it creates mount points.
+    private static void RemoveLinks(string privateHome, string home, string mountPoint)
+    {
+        var path = privateHome;
+        foreach (var name in FilePaths.IsInside(home, mountPoint) ? Path.GetRelativePath(home, mountPoint).Split('/') : [])
+        {
+            path = Path.Combine(path, name);
+            if (name != "." && new FileInfo(path).LinkTarget is not null)
+            {
+                File.Delete(path);
+            }
+        }
+    }
+
+    private string? ValidateGrant(string path, Access access)
+    {
+        if (!Path.IsPathFullyQualified(path) || !Path.Exists(path))
+        {
+            return $"Cannot grant access to '{path}': expected the absolute path of an existing file or folder.";
+        }
+
+        // A server that can write above the data directory could rename a folder in between, and so move the directory out of hiding.
+        var real = Resolve(path);
+        return FilePaths.IsInside(Data, real) || (access == Access.Write && FilePaths.IsInside(real, Data))
+                ? $"Cannot grant access to '{path}' because it overlaps the peer's data directory. Grant another folder."
+            : FilePaths.IsInside(real, Resolve(Home))
+                ? $"Cannot grant access to '{path}' because it contains the home directory and its secrets. Grant the folders that the server needs."
+            : null;
+    }
+
+    private List<Mount> GetMounts(ProcessStartInfo start, SandboxSettings settings, string privateHome)
+    {
+        var (data, home) = (Data, Resolve(Home));
+        string[] tooBroad = [data, home, Resolve(Path.GetTempPath()), Temp];
+        var program = ProgramFiles
+            .Find(start.FileName, start.ArgumentList)
+            .Where(path => Resolve(path) is var real && !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder)));
+        var writable = settings.AllowWrite.Select(Path.GetFullPath).Select(Path.TrimEndingDirectorySeparator).ToList();
+
+        // A path below a writable folder is visible already. It is not mounted, because the server could have replaced it with a link to a secret.
+        var wanted = SystemPaths
+            .Where(Path.Exists)
+            .Concat(program)
+            .Concat(settings.AllowRead)
+            .Select(path => new Mount(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), Resolve(path), Access.Read))
+            .Concat(writable.Select(path => new Mount(path, Resolve(path), Access.Write)))
+            .Where(mount => !writable.Exists(folder => folder != mount.Path && FilePaths.IsInside(folder, mount.Path)))
+            .Append(new Mount(Home, home, Access.Private))
+            .SelectMany(mount => new[] { mount with { Path = mount.Source }, mount with { Access = Access.Link } })
+            .Where(mount => mount.Access != Access.Link || mount.Path != mount.Source)
+            .Concat(SystemSecrets.Where(Path.Exists).Select(Resolve).Append(data).Select(path => new Mount(path, path, Access.Hidden)));
+
+        List<Mount> mounts = [new Mount(Temp, Temp, Access.Hidden)];
+        foreach (var mount in wanted.OrderBy(mount => mount.Path.Length).ThenByDescending(mount => mount.Access))
+        {
+            // The closest mount above a path determines whether the path is visible so far.
+            var above = mounts.FindLast(other => FilePaths.IsInside(other.Path, mount.Path))?.Access ?? Access.Hidden;
+            var visible = above == Access.Private ? Access.Hidden : above;
+            if (mount.Access == Access.Hidden ? visible >= Access.Read : mount.Access > visible)
+            {
+                mounts.Add(mount.Access == Access.Private ? mount with { Source = privateHome } : mount);
+            }
+        }
+
+        return mounts;
+    }
+
+    private sealed record Mount(string Path, string Source, Access Access);
+}

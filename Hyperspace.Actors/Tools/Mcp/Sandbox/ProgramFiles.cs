@@ -1,0 +1,84 @@
+using System.Text;
+using Hyperspace.Actors.Tools.Common;
+
+namespace Hyperspace.Actors.Tools.Mcp.Sandbox;
+
+/// <summary>Finds the files that a command needs in order to run: its executable, its interpreter, its script and their libraries.</summary>
+internal static class ProgramFiles
+{
+    private const string Packages = "node_modules";
+    private const int MaxShebangBytes = 256;
+    private const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+
+    // An installation prefix such as ~/.local or ~/.cargo also holds data and credentials, so only these entries are used.
+    private static readonly string[] PrefixEntries = ["bin", "shims", "lib", "lib64", "libexec", "ssl", "pyvenv.cfg", "pyenv.d", "version", "versions"];
+    private static readonly string[] ScriptExtensions = [".js", ".mjs", ".cjs", ".ts", ".py", ".rb", ".php", ".sh", ".dll", ".jar"];
+    private static readonly string[] ProjectFiles = ["package.json", "pyproject.toml"];
+
+    /// <summary>Returns the full path of a command's executable file, or null if there is none. A command without a slash is searched on the PATH.</summary>
+    public static string? FindExecutable(string command)
+    {
+        var folders = command.Contains('/', StringComparison.Ordinal)
+            ? [""]
+            : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
+        return folders
+            .Select(folder => Path.GetFullPath(Path.Combine(folder, command)))
+            .FirstOrDefault(file => !OperatingSystem.IsWindows() && IsFile(file) && (File.GetUnixFileMode(file) & Executable) != 0);
+    }
+
+    /// <summary>Returns the existing files and folders that a command needs. The caller must skip broad folders, such as the home directory.</summary>
+    /// <param name="executable">The full path of the executable.</param>
+    /// <param name="arguments">The command's arguments. The first one that names a script file is treated as the program.</param>
+    public static IEnumerable<string> Find(string executable, IEnumerable<string> arguments)
+    {
+        var script = arguments.FirstOrDefault(argument => ScriptExtensions.Contains(Path.GetExtension(argument)) && File.Exists(argument));
+        string?[] programs = [executable, FindInterpreter(executable), script is null ? null : Path.GetFullPath(script)];
+        return programs.OfType<string>().SelectMany(FollowLinks).SelectMany(file => GetInstallation(file).Append(file)).Where(Path.Exists);
+    }
+
+    private static bool IsFile(string path) => File.Exists(FilePaths.ResolveLinks(path));
+
+    private static IEnumerable<string> FollowLinks(string file)
+    {
+        for (var links = 0; links < FilePaths.MaxLinks; links++)
+        {
+            yield return file;
+            if (new FileInfo(file).LinkTarget is not { } target)
+            {
+                break;
+            }
+
+            file = Path.GetFullPath(target, FilePaths.ResolveLinks(Path.GetDirectoryName(file)!));
+        }
+    }
+
+    private static IEnumerable<string> GetInstallation(string file)
+    {
+        var ancestors = new List<string>();
+        for (var folder = Path.GetDirectoryName(file); folder is not null; folder = Path.GetDirectoryName(folder))
+        {
+            ancestors.Add(folder);
+        }
+
+        if (ancestors.FindLast(folder => Path.GetFileName(folder) == Packages) is { } packages)
+        {
+            return [packages];
+        }
+
+        var project = ancestors.Take(3).FirstOrDefault(folder => ProjectFiles.Any(name => File.Exists(Path.Combine(folder, name))));
+        IEnumerable<string> siblings = Path.GetFileName(ancestors[0]) is "bin" or "shims"
+            ? PrefixEntries.Select(entry => Path.Combine(ancestors[1], entry))
+            : [ancestors[0]];
+        return project is null ? siblings : [.. siblings, project, .. ancestors.Select(folder => Path.Combine(folder, Packages))];
+    }
+
+    // Reads lines such as "#!/usr/bin/env node" and "#!/home/ann/venv/bin/python".
+    private static string? FindInterpreter(string executable)
+    {
+        var start = new byte[MaxShebangBytes];
+        using var file = File.OpenRead(executable);
+        var line = Encoding.UTF8.GetString(start, 0, file.Read(start)).Split('\n')[0];
+        var words = line.StartsWith("#!", StringComparison.Ordinal) ? line[2..].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) : [];
+        return words.FirstOrDefault(word => Path.GetFileName(word) != "env" && !word.StartsWith('-')) is { } name ? FindExecutable(name) : null;
+    }
+}

@@ -1,0 +1,14 @@
+namespace Hyperspace.Contracts.Tools;
+
+/// <summary>The sandbox settings of a stdio MCP server.</summary>
+/// <param name="AllowRead">The absolute paths of the files and folders that the server may read.</param>
+/// <param name="AllowWrite">The absolute paths of the files and folders that the server may read and write.</param>
+/// <param name="IsDisabled">Whether the server runs without a sandbox, with all of the user's permissions.</param>
+public sealed record SandboxSettings(IReadOnlyList<string> AllowRead, IReadOnlyList<string> AllowWrite, bool IsDisabled = false)
+{
+    /// <summary>A sandbox without grants.</summary>
+    public static SandboxSettings Default { get; } = new([], []);
+
+    /// <summary>No sandbox.</summary>
+    public static SandboxSettings Disabled { get; } = new([], [], IsDisabled: true);
+}

@@ -1,0 +1,183 @@
+using System.Diagnostics;
+using System.Runtime.Versioning;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Tests.Tools;
+
+/// <summary>Runs shell commands as MCP server processes in the real sandbox.</summary>
+[SupportedOSPlatform("linux")]
+public sealed class McpSandboxTests : IDisposable
+{
+    private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("hyperspace-sandbox-");
+    private readonly string _home;
+    private readonly string _project;
+    private readonly string _data;
+    private readonly McpSandbox _sandbox;
+
+    public McpSandboxTests()
+    {
+        (_home, _project) = (Path.Combine(_root.FullName, "home"), Path.Combine(_root.FullName, "project"));
+        _data = Path.Combine(_project, "data");
+        Write($"{_data}/wallet.key", "secret-wallet");
+        Write($"{_data}/api-token", "secret-token");
+        Write($"{_home}/.ssh/id_ed25519", "secret-ssh");
+        Write($"{_project}/docs/note.txt", "note");
+        _sandbox = new McpSandbox(_data, _home);
+    }
+
+    private string ReadSecrets =>
+        $"cat {_data}/wallet.key {_data}/api-token {_home}/.ssh/id_ed25519 ~/.ssh/id_ed25519 /proc/*/root{_data}/wallet.key {_project}/docs/note.txt";
+
+    public void Dispose() => _root.Delete(recursive: true);
+
+    [SkippableFact]
+    public async Task Server_reads_secrets_only_if_the_sandbox_is_disabled()
+    {
+        Assert.Equal("", await RunAsync(ReadSecrets, SandboxSettings.Default));
+        Assert.StartsWith("secret-walletsecret-tokensecret-ssh", await RunAsync(ReadSecrets, SandboxSettings.Disabled), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task Server_sees_no_other_process_and_no_runtime_sockets() =>
+        Assert.Equal("/proc/1 /proc/2", await RunAsync("echo /proc/[0-9]*; ls -d /run/user /var/run", SandboxSettings.Default));
+
+    [SkippableFact]
+    public async Task Read_grant_above_the_data_directory_does_not_expose_it()
+    {
+        var link = Directory.CreateSymbolicLink(Path.Combine(_root.FullName, "link"), _project).FullName;
+        var command = $"umount {_data}; {ReadSecrets} {link}/data/wallet.key {link}/docs/note.txt; echo x > {_project}/docs/note.txt";
+        Assert.Equal("notenote", await RunAsync(command, new SandboxSettings([link], [])));
+        Assert.Equal("note", await File.ReadAllTextAsync($"{_project}/docs/note.txt"));
+    }
+
+    [SkippableFact]
+    public async Task Write_grant_inside_a_read_grant_is_writable()
+    {
+        await RunAsync($"echo x > {_project}/docs/new; echo x > {_project}/new", new SandboxSettings([_project], [$"{_project}/docs"]));
+        Assert.Equal((true, false), (File.Exists($"{_project}/docs/new"), File.Exists($"{_project}/new")));
+    }
+
+    [SkippableFact]
+    public async Task Link_that_the_server_planted_in_a_writable_folder_is_not_mounted()
+    {
+        var inner = Directory.CreateDirectory($"{_project}/docs/inner").FullName;
+        var grants = new SandboxSettings([inner], [$"{_project}/docs"]);
+        await RunAsync($"rmdir {inner}; ln -s {_home}/.ssh {inner}", grants);
+        Assert.NotNull(new FileInfo(inner).LinkTarget);
+        Assert.Equal("", await RunAsync($"cat {inner}/id_ed25519", grants));
+    }
+
+    [Fact]
+    public void Grant_that_overlaps_the_data_directory_or_contains_the_home_directory_is_rejected()
+    {
+        Assert.Contains("data directory", _sandbox.Validate(new([$"{_data}/wallet.key"], [])), StringComparison.Ordinal);
+        Assert.Contains("data directory", _sandbox.Validate(new([], [_project])), StringComparison.Ordinal);
+        Assert.Contains("home directory", _sandbox.Validate(new([_home], [])), StringComparison.Ordinal);
+        Assert.Contains("absolute path", _sandbox.Validate(new(["docs"], [])), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task Private_home_directory_survives_a_restart()
+    {
+        const string Count = "echo x >> ~/starts; wc -l < ~/starts";
+        Assert.Equal(("1", "2"), (await RunAsync(Count, SandboxSettings.Default), await RunAsync(Count, SandboxSettings.Default)));
+        Assert.False(File.Exists($"{_home}/starts"));
+    }
+
+    [SkippableFact]
+    public async Task Runtime_in_the_home_directory_works_without_exposing_the_files_beside_it()
+    {
+        var (runtime, tool) = ($"{_home}/.runtime", $"{_home}/.local/bin/tool");
+        Write($"{runtime}/lib/library", "library");
+        Write($"{runtime}/credentials", "secret");
+        Write($"{runtime}/bin/tool", $"#!/bin/sh\ncat {runtime}/lib/library {runtime}/credentials");
+        File.SetUnixFileMode($"{runtime}/bin/tool", UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(Path.GetDirectoryName(tool)!);
+        File.CreateSymbolicLink(tool, $"{runtime}/bin/tool");
+        Assert.Equal("library", await RunAsync(new McpServerSpec($"stdio://{tool}", [], new Dictionary<string, string>())));
+    }
+
+    [SkippableFact]
+    public async Task Server_from_an_older_version_keeps_only_the_folders_in_its_arguments()
+    {
+        var spec = Shell(ReadSecrets, null);
+        Assert.Equal("note", await RunAsync(spec with { Args = [.. spec.Args, $"{_project}/docs", _home, _data, "/"] }));
+    }
+
+    [SkippableTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Detached_child_process_ends_with_the_server(bool isKilled)
+    {
+        var process = Start(Shell("setsid sleep 600 & echo started; cat", SandboxSettings.Default));
+        using var output = new StreamReader(process.Output);
+        Assert.Equal("started", await output.ReadLineAsync());
+        using var outer = Process.GetProcessById(process.Id);
+        if (isKilled)
+        {
+            outer.Kill();
+        }
+
+        // Disposal waits for the end of standard error, which stays open while the child lives.
+        await process.DisposeAsync().AsTask().WaitAsync(HangGuard.Timeout);
+    }
+
+    [SkippableFact]
+    public async Task Server_outlives_the_thread_that_started_it()
+    {
+        Skip.If(Bubblewrap.UnavailableReason is not null, Bubblewrap.UnavailableReason);
+        McpProcess? started = null;
+        var thread = new Thread(() => (started = Start(Shell("echo; cat", SandboxSettings.Default))).Output.ReadByte());
+        thread.Start();
+        thread.Join();
+        await using var process = started!;
+        await process.Input.WriteAsync("alive\n"u8.ToArray());
+        await process.Input.FlushAsync();
+        using var output = new StreamReader(process.Output, leaveOpen: true);
+        Assert.Equal("alive", await output.ReadLineAsync());
+    }
+
+    [SkippableFact]
+    public async Task Failed_start_reports_the_output_of_the_server_and_how_to_grant_access()
+    {
+        Skip.If(Bubblewrap.UnavailableReason is not null, Bubblewrap.UnavailableReason);
+        await using var servers = new McpServerPool(TimeProvider.System, _sandbox);
+        var spec = Shell($"cat {_project}/docs/note.txt >&2", SandboxSettings.Default);
+        servers.Add(spec);
+        var (_, refusal) = await servers.ListAsync(spec.Key, HangGuard.Timeout, CancellationToken.None);
+        Assert.Contains("note.txt", refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("allowRead", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static void Write(string path, string text)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        File.WriteAllText(path, text);
+    }
+
+    private static McpServerSpec Shell(string command, SandboxSettings? settings) =>
+        new("stdio://sh", ["-c", command], new Dictionary<string, string>()) { Sandbox = settings };
+
+    private McpProcess Start(McpServerSpec spec)
+    {
+        Skip.If(Bubblewrap.UnavailableReason is not null, Bubblewrap.UnavailableReason);
+        return McpProcess.Start(spec, _sandbox);
+    }
+
+    // The final marker proves that an empty result does not come from a sandbox that failed to start.
+    private async Task<string> RunAsync(string command, SandboxSettings settings)
+    {
+        var output = await RunAsync(Shell($"{command}; echo done", settings));
+        Assert.EndsWith("done", output, StringComparison.Ordinal);
+        return output[..^"done".Length].Trim();
+    }
+
+    private async Task<string> RunAsync(McpServerSpec spec)
+    {
+        await using var process = Start(spec);
+        using var output = new StreamReader(process.Output, leaveOpen: true);
+        return (await output.ReadToEndAsync().WaitAsync(HangGuard.Timeout)).Trim();
+    }
+}
