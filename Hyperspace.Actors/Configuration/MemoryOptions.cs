@@ -20,8 +20,11 @@ public sealed record MemoryOptions
     /// </summary>
     public long FreeBytesPerAuthor { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The maximum number of bytes that this peer stores for all authors combined.</summary>
+    /// <summary>The maximum number of bytes that this peer stores for circle members, trusted peers and buyers of storage combined.</summary>
     public long MaxBytes { get; init; } = 4L * 1024 * 1024 * 1024;
+
+    /// <summary>The disk space for the notes of all strangers together, in bytes. If null, <c>StrangerLimits.MaxNoteBytes</c> applies.</summary>
+    public long? MaxStrangerBytes { get; init; }
 
     /// <summary>The minimum interval at which this peer announces which memory partitions it stores. The interval is longer in a large network.</summary>
     public TimeSpan AnnounceInterval { get; init; } = TimeSpan.FromSeconds(10);

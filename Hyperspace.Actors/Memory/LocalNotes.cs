@@ -4,6 +4,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
@@ -28,7 +29,7 @@ internal sealed class LocalNotes
     private readonly string _localPeerId;
     private readonly MemorySet _private;
     private readonly MemorySet _shared;
-    private readonly Dictionary<int, HashSet<string>> _vnodes = [];
+    private readonly Dictionary<int, Dictionary<string, RecordRoute>> _vnodes = [];
 
     /// <param name="identity">The identity that signs the notes.</param>
     /// <param name="clock">The clock for note timestamps.</param>
@@ -57,13 +58,13 @@ internal sealed class LocalNotes
 
     private IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
 
-    /// <summary>Returns the ids of this peer's records in a partition (vnode).</summary>
-    public IReadOnlyList<string> GetRecordIds(int vnode) => _vnodes.TryGetValue(vnode, out var ids) ? [.. ids] : [];
+    /// <summary>Returns the route of each of this peer's records in a partition (vnode), by record id. Circle records are in no partition.</summary>
+    public IReadOnlyDictionary<string, RecordRoute> GetRoutes(int vnode) => _vnodes.GetValueOrDefault(vnode) ?? [];
 
     /// <summary>Returns a note and, if it was replaced, the id of the newer note. Returns null if the note does not exist.</summary>
-    public (NoteInfo Note, bool Shared, string? ReplacedBy)? Find(string id) =>
-        _private.Find(id) is { } privateNote ? (privateNote, false, _private.GetReplacementId(privateNote))
-        : _shared.Find(id) is { } shared ? (shared, true, _shared.GetReplacementId(shared))
+    public (NoteInfo Note, string? ReplacedBy)? Find(string id) =>
+        _private.Find(id) is { } privateNote ? (privateNote, _private.GetReplacementId(privateNote))
+        : _shared.Find(id) is { } shared ? (shared, _shared.GetReplacementId(shared))
         : null;
 
     /// <summary>Returns the notes that match a filter, newest first.</summary>
@@ -103,7 +104,8 @@ internal sealed class LocalNotes
             return new MemoryDecision([], refusal);
         }
 
-        var text = command.Shared ? Redaction.Apply(command.Content) : command.Content;
+        var audience = command.Audience ?? Audience.Private;
+        var text = audience.IsPrivate ? command.Content : Redaction.Apply(command.Content);
         if (text.Length > MemoryLimits.MaxContentLength)
         {
             return MemoryDecision.Refused(
@@ -119,9 +121,9 @@ internal sealed class LocalNotes
             Tags = { command.Tags ?? [] },
         };
         var session = new SessionId(command.SessionId);
-        var (set, scope) = command.Shared
-            ? (_shared, MemoryScope.ForSharedNotes(_localPeerId, session))
-            : (_private, _encryption.GetScope(_localPeerId, session));
+        var (set, scope) = audience.IsPrivate
+            ? (_private, _encryption.GetScope(_localPeerId, session))
+            : (_shared, MemoryScope.ForSharedNotes(_localPeerId, session, audience));
         var item = new MemoryItem
         {
             Scope = GetScopeKey(scope),
@@ -129,8 +131,9 @@ internal sealed class LocalNotes
             // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
             Seq = Math.Max(set.GetLastSeq(scope) + 1, (ulong)now.ToUnixTimeMilliseconds()),
             ExpiresMs = command.ExpiresAt is { } expires ? (ulong)expires.ToUnixTimeMilliseconds() : 0,
+            Published = audience.IsPublic,
         };
-        if (command.Shared)
+        if (!audience.IsPrivate)
         {
             item.Open = content;
         }
@@ -139,13 +142,13 @@ internal sealed class LocalNotes
             item.Sealed = UnsafeByteOperations.UnsafeWrap(_encryption.Encrypt(scope, content));
         }
 
-        var note = Seal(EnvelopeTypes.Memory, item);
+        var note = Seal(EnvelopeTypes.Memory, item, audience, GetSlot(scope, item.Seq), command.ExpiresAt - now);
         if (command.Replaces is null)
         {
             return new MemoryDecision([note]);
         }
 
-        var (old, _, _) = Find(NoteId.Parse(command.Replaces)!.Value.EnvelopeId)!.Value;
+        var (old, _) = Find(NoteId.Parse(command.Replaces)!.Value.EnvelopeId)!.Value;
         return new MemoryDecision([
             note,
             Seal(
@@ -155,7 +158,10 @@ internal sealed class LocalNotes
                     Scope = GetScopeKey(old.Scope),
                     Id = ByteString.CopyFrom(Convert.FromHexString(old.Id)),
                     By = NoteId.Format(note.Scope.Vnode, note.Id),
-                }
+                    Published = old.IsPublished,
+                },
+                old.Audience,
+                GetSlot(old.Scope, old.Seq) + "/replaced"
             ),
         ]);
     }
@@ -170,8 +176,8 @@ internal sealed class LocalNotes
 
         if (command.Id is not null)
         {
-            return NoteId.Parse(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _, _)
-                ? new MemoryDecision([CreateForgetRecord(note.Scope, [note.Id], 0)])
+            return NoteId.Parse(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _)
+                ? new MemoryDecision([CreateTombstone(note)])
                 : MemoryDecision.Refused(
                     ErrorCodes.NotFound,
                     "This peer has no note with this id. Only a note's author can forget it. Call memory.list to list your notes."
@@ -179,14 +185,22 @@ internal sealed class LocalNotes
         }
 
         var session = NoteFilter.HashName(command.SessionId ?? "");
-        var scopes = Notes.Where(note => command.All || note.Session == session).Select(note => note.Scope).Distinct();
-        return new MemoryDecision([.. scopes.Select(scope => CreateForgetRecord(scope, [], Math.Max(_private.GetLastSeq(scope), _shared.GetLastSeq(scope))))]);
+        var scopes = Notes.Where(note => command.All || note.Session == session).GroupBy(note => note.Scope);
+
+        // A circle deletes a note only when a tombstone takes its slot, so each circle note needs its own.
+        return new MemoryDecision([
+            .. scopes.SelectMany(notes => notes.First().Audience.CircleId is null ? [CreateScopeTombstone(notes.First())] : notes.Select(CreateTombstone)),
+        ]);
     }
+
+    /// <summary>Creates the record that deletes one note.</summary>
+    public MemoryRecord CreateTombstone(NoteInfo note) =>
+        SealTombstone(note, new MemoryForget { Ids = { ByteString.CopyFrom(Convert.FromHexString(note.Id)) } });
 
     /// <summary>Adds records. Returns the change to write to disk.</summary>
     public MemoryChange Apply(IReadOnlyList<MemoryRecord> records)
     {
-        var (added, removed) = (new List<SignedEnvelope>(), new List<string>());
+        var (added, removed) = (new List<SignedEnvelope>(), new List<NoteInfo>());
         foreach (var record in records)
         {
             // A forget or replacement record may arrive before its notes, so add it to both sets.
@@ -196,17 +210,23 @@ internal sealed class LocalNotes
             if (additions[0].IsNew)
             {
                 added.Add(record.Envelope);
-                (_vnodes.TryGetValue(record.Scope.Vnode, out var ids) ? ids : _vnodes[record.Scope.Vnode] = []).Add(record.Id);
+                if (record.Route != RecordRoute.Circle)
+                {
+                    (_vnodes.TryGetValue(record.Scope.Vnode, out var routes) ? routes : _vnodes[record.Scope.Vnode] = []).Add(record.Id, record.Route);
+                }
             }
 
             foreach (var note in additions.SelectMany(addition => addition.Removed))
             {
-                removed.Add(note.Id);
+                removed.Add(note);
                 _vnodes.GetValueOrDefault(note.Scope.Vnode)?.Remove(note.Id);
             }
         }
 
-        return new MemoryChange(null, added, removed);
+        return new MemoryChange(null, added, [.. removed.Select(note => note.Id)])
+        {
+            RemovedByVnode = removed.ToLookup(note => note.Scope.Vnode, note => note.Id),
+        };
     }
 
     private Refusal? Validate(MemoryCommands.Store command, DateTimeOffset now)
@@ -237,20 +257,25 @@ internal sealed class LocalNotes
         };
     }
 
-    private MemoryRecord CreateForgetRecord(MemoryScope scope, IEnumerable<string> ids, ulong throughSeq) =>
-        Seal(
-            EnvelopeTypes.MemoryForget,
-            new MemoryForget
-            {
-                Scope = GetScopeKey(scope),
-                Ids = { ids.Select(id => ByteString.CopyFrom(Convert.FromHexString(id))) },
-                ThroughSeq = throughSeq,
-            }
-        );
+    private MemoryRecord CreateScopeTombstone(NoteInfo note) =>
+        SealTombstone(note, new MemoryForget { ThroughSeq = Math.Max(_private.GetLastSeq(note.Scope), _shared.GetLastSeq(note.Scope)) });
 
-    private MemoryRecord Seal(string type, IMessage payload) =>
-        MemoryRecord.Read(SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), _clock.Next()), out var reason)
-        ?? throw new InvalidOperationException("A locally created record failed validation: " + reason);
+    private MemoryRecord SealTombstone(NoteInfo note, MemoryForget forget)
+    {
+        (forget.Scope, forget.Published) = (GetScopeKey(note.Scope), note.IsPublished);
+        return Seal(EnvelopeTypes.MemoryForget, forget, note.Audience, GetSlot(note.Scope, note.Seq));
+    }
+
+    // The slot and the lifetime apply only to circle records. A private note travels in a public envelope, because its content is encrypted.
+    private MemoryRecord Seal(string type, IMessage payload, Audience audience, string slot, TimeSpan? lifetime = null)
+    {
+        var envelope = audience.CircleId is null
+            ? SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), _clock.Next())
+            : SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), _clock.Next(), lifetime, audience, slot);
+        return MemoryRecord.Read(envelope, out var reason) ?? throw new InvalidOperationException("A locally created record failed validation: " + reason);
+    }
+
+    private static string GetSlot(MemoryScope scope, ulong seq) => $"note/{scope.Key}/{seq}";
 
     private static ByteString GetScopeKey(MemoryScope scope) => ByteString.CopyFrom(Convert.FromHexString(scope.Key));
 }

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Wire;
 
@@ -28,9 +30,8 @@ internal sealed partial class MemoryActor
         Receive<FetchCompleted>(OnFetchCompleted);
         Receive<MemoryCommands.GetStatus>(_ =>
         {
-            var placement = _services.Current.Value;
-            var held = placement.Table.Replicas.GetValueOrDefault(_services.LocalPeerId)?.Vnodes.Values.ToList() ?? [];
-            Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(vnode => vnode.Count), held.Count, placement.Ring.Members.Count));
+            var held = Enumerable.Range(0, MemoryLimits.VnodeCount).Select(_services.LocalReplicas.CountRecords).Where(count => count > 0).ToList();
+            Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(), held.Count, _services.Current.Value.Ring.Members.Count));
         });
     }
 
@@ -40,7 +41,7 @@ internal sealed partial class MemoryActor
         Sender.Tell(
             new Refusal(
                 ErrorCodes.Internal,
-                "The network search failed. See the peer's log for the cause, or use the scope \"mine\", which does not need the network."
+                "The network search failed. See the peer's log for the cause, or use the scope \"circles\", which does not need the network."
             )
         );
     }
@@ -81,7 +82,14 @@ internal sealed partial class MemoryActor
             .QueryAsync(query.Terms, query.Filter, limit, SearchLocal, _stopping.Token)
             .PipeTo(_self, Sender, success: result => new Recalled(query, result), failure: e => new RecallFailed(e));
 
-        (RecallResult Private, RecallResult Shared) SearchLocal() => _notes.Search(query.Terms, query.Filter, _services.Time.GetUtcNow(), limit);
+        (RecallResult Private, RecallResult Shared) SearchLocal()
+        {
+            var now = _services.Time.GetUtcNow();
+            var own = _notes.Search(query.Terms, query.Filter, now, limit);
+            return recall.Scope is MemoryScopes.Circles or MemoryScopes.Network
+                ? (RecallResult.Merge([own.Private, _circleNotes.Search(query.Terms, query.Filter, now, limit)], query.Terms.Count), own.Shared)
+                : own;
+        }
     }
 
     private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)
@@ -105,7 +113,7 @@ internal sealed partial class MemoryActor
                     .Take(NoteReranker.CandidateCount - notes.Count)
                     .Select(note => ReadLocal(note.Id))
                     .OfType<MemoryNote>()
-                    .Where(note => note.Shared || reranker.CanEmbedPrivateNotes)
+                    .Where(note => note.Audience.IsPublic || reranker.CanEmbedPrivateNotes)
                     .ToList()
             );
         }
@@ -120,7 +128,9 @@ internal sealed partial class MemoryActor
         var notes = new List<MemoryNote>();
         foreach (var (candidate, score) in result.Ranked)
         {
-            var note = ReadLocal(candidate.Id) ?? (result.Records.TryGetValue(candidate.Id, out var record) ? ReadShared(record, candidate.ReplacedBy) : null);
+            var note = ReadLocal(candidate.Id)
+                ?? ReadCircleNote(candidate.Id)
+                ?? (result.Records.TryGetValue(candidate.Id, out var record) ? ReadShared(record, candidate.ReplacedBy) : null);
             if (note is not null && notes.Count < limit)
             {
                 notes.Add(note with { Score = Math.Round(score, 4) });
@@ -138,7 +148,7 @@ internal sealed partial class MemoryActor
             return;
         }
 
-        if (ReadLocal(id) is { } localNote)
+        if ((ReadLocal(id) ?? ReadCircleNote(id)) is { } localNote)
         {
             Sender.Tell(localNote);
             return;
@@ -149,7 +159,8 @@ internal sealed partial class MemoryActor
 
     private async Task<ItemRecord?> FetchAsync(int vnode, string id)
     {
-        foreach (var peer in _replicator.GetReplicationTargets(vnode).Line)
+        var trusted = _replicator.GetReplicationTargets(vnode, RecordRoute.Legacy).Line;
+        foreach (var peer in _replicator.GetReplicationTargets(vnode, RecordRoute.Ring).Line.Union(trusted))
         {
             if (
                 await _replicaClient.FindAsync(peer, vnode, id, _stopping.Token).ConfigureAwait(false) is { } bytes
@@ -171,45 +182,61 @@ internal sealed partial class MemoryActor
                 : new Refusal(
                     ErrorCodes.NotFound,
                     "No reachable peer has a shared note with this id. "
-                        + "The note may have been forgotten, may have expired, or may be another peer's private note."
+                        + "The note may have been forgotten, may have expired, may be another peer's private note, or may belong to another circle."
                 )
         );
 
     /// <summary>Reads one of this peer's notes. Returns null if there is no note with the id.</summary>
     private MemoryNote? ReadLocal(string id)
     {
-        if (_notes.Find(id) is not var (info, isShared, replacedBy) || _services.Store.Find(null, [id]) is not [var envelope])
+        if (_notes.Find(id) is not var (_, replacedBy) || _services.Store.Find(null, [id]) is not [var envelope])
         {
             return null;
         }
 
         var item = (ItemRecord)MemoryRecord.Read(envelope, out _)!;
-        var content = isShared ? item.Item.Open : _services.Encryption.Decrypt(item.Scope, item.Item.Sealed.Span);
-        return content is null || item.IsExpired(_services.Time.GetUtcNow()) ? null : ToMemoryNote(item, content, isShared, replacedBy);
+        var content = item.Item.Open ?? _services.Encryption.Decrypt(item.Scope, item.Item.Sealed.Span);
+        return content is null || item.IsExpired(_services.Time.GetUtcNow()) ? null : ToMemoryNote(item, content, replacedBy);
     }
 
+    /// <summary>Reads a note that another member shared with a circle. Returns null if there is no note with the id.</summary>
+    private MemoryNote? ReadCircleNote(string id) => _circleNotes.Find(id) is var (item, replacedBy) ? ReadShared(item, replacedBy) : null;
+
     /// <summary>
-    /// Reads a shared note, regardless of who wrote it. Returns null if the note is private, has expired, or was deleted by this peer. This peer checks its own
-    /// list of deletions, because the replica that returned the note may not know of the deletion yet.
+    /// Reads a shared note, regardless of who wrote it. Returns null if the note is private, has expired, was deleted by this peer or has a blocked author. The
+    /// replica that returned the note may not know of the deletion yet.
     /// </summary>
     private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
-        item.Item.Open is { } content && !item.IsExpired(_services.Time.GetUtcNow()) && !_notes.HasForgotten(item)
-            ? ToMemoryNote(item, content, isShared: true, replacedBy)
+        item.Item.Open is { } content
+        && !item.IsExpired(_services.Time.GetUtcNow())
+        && !_notes.HasForgotten(item)
+        && _services.Directory.GetRelation(item.Scope.Author) != PeerRelation.Blocked
+            ? ToMemoryNote(item, content, replacedBy)
             : null;
 
-    private static MemoryNote ToMemoryNote(ItemRecord item, MemoryContent content, bool isShared, string? replacedBy) =>
-        new(
+    private MemoryNote ToMemoryNote(ItemRecord item, MemoryContent content, string? replacedBy)
+    {
+        var isTrusted = _services.Directory.IsTrusted(item.Scope.Author, item.Audience);
+        string Clean(string text) => isTrusted ? text : UntrustedText.Clean(text);
+
+        return new MemoryNote(
             NoteId.Format(item.Scope.Vnode, item.Id),
-            content.Text,
+            Clean(content.Text),
             0,
             item.Scope.Author,
-            new(content.SessionId),
+            new(Clean(content.SessionId)),
             DateTimeOffset.FromUnixTimeMilliseconds((long)item.Envelope.Time.WallMs),
-            [.. content.Tags],
-            isShared,
+            [.. content.Tags.Select(Clean)],
+            item.Audience,
             replacedBy,
             item.Item.ExpiresMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)item.Item.ExpiresMs)
-        );
+        )
+        {
+            AudienceName = _services.Directory.GetAudienceName(item.Audience),
+            AuthorName = _services.Directory.GetDisplayName(item.Scope.Author),
+            IsTrusted = isTrusted,
+        };
+    }
 
     private static string GetNoteId(NoteInfo note) => NoteId.Format(note.Scope.Vnode, note.Id);
 

@@ -18,17 +18,12 @@ internal sealed partial class MemoryActor
     private void RegisterRepairHandlers()
     {
         Receive<Replicated>(replicated =>
-            _repairs.RecordReplication(
-                replicated.Vnode,
-                GetReplicaSetKey(replicated.Vnode),
-                replicated.IsComplete,
-                _notes.GetRecordIds(replicated.Vnode).Count == 1
-            )
+            _repairs.RecordReplication(replicated.Vnode, replicated.Replicas, replicated.IsComplete, _notes.GetRoutes(replicated.Vnode).Count == 1)
         );
         Receive<RepairDue>(_ =>
         {
             ScheduleRepair();
-            Expire();
+            RunHourlyMaintenance();
             RepairNext();
         });
         Receive<RepairCompleted>(completed =>
@@ -40,18 +35,19 @@ internal sealed partial class MemoryActor
 
     private void RepairNext()
     {
-        if (_repairs.Begin(_notes.Vnodes, GetReplicaSetKey, _services.Time.GetUtcNow()) is { } attempt)
+        if (_repairs.Begin(_notes.Vnodes, _replicator.GetReplicaSetKey, _services.Time.GetUtcNow()) is { } attempt)
         {
-            RepairAsync(attempt.Vnode, _notes.GetRecordIds(attempt.Vnode))
+            RepairAsync(attempt.Vnode, _notes.GetRoutes(attempt.Vnode).ToLookup(record => record.Value, record => record.Key))
                 .PipeTo(_self, success: isComplete => new RepairCompleted(attempt, isComplete), failure: _ => new RepairCompleted(attempt, IsComplete: false));
         }
     }
 
-    private void Expire()
+    private void RunHourlyMaintenance()
     {
         if (_services.Time.GetUtcNow() is var now && now >= _nextExpiry)
         {
             _nextExpiry = now + ExpiryInterval;
+            _repairs.CheckAll();
             var change = _notes.Expire(now);
             if (change.Removed.Count > 0)
             {
@@ -60,26 +56,27 @@ internal sealed partial class MemoryActor
         }
     }
 
-    private async Task<bool> RepairAsync(int vnode, IReadOnlyList<string> ids)
+    private async Task<bool> RepairAsync(int vnode, ILookup<RecordRoute, string> idsByRoute)
     {
-        if (_services.Current.Value.Ring.IsReplica(_services.LocalPeerId, vnode))
+        var isComplete = true;
+        foreach (var ids in idsByRoute)
         {
-            var records = _services.Store.Find(null, ids).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
-            if (!await StoreInLocalReplicaAsync(vnode, [.. records]).ConfigureAwait(false))
+            if (BelongsInLocalReplica(vnode, ids.Key))
             {
-                return false;
+                var records = _services.Store.Find(null, [.. ids]).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
+                isComplete &= await StoreInLocalReplicaAsync(vnode, [.. records]).ConfigureAwait(false);
             }
+
+            isComplete &= (await _replicator.RepairAsync(vnode, ids.Key, [.. ids], _stopping.Token).ConfigureAwait(false)).IsComplete;
         }
 
-        return (await _replicator.RepairAsync(vnode, ids, _stopping.Token).ConfigureAwait(false)).IsComplete;
+        return isComplete;
     }
-
-    private string GetReplicaSetKey(int vnode) => string.Join(' ', _services.Current.Value.Ring.PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor));
 
     private void ScheduleRepair() =>
         Timers.StartSingleTimer(nameof(RepairDue), RepairDue.Instance, _services.Options.AnnounceInterval * (0.5 + _services.Random.NextDouble()));
 
-    private sealed record Replicated(int Vnode, bool IsComplete);
+    private sealed record Replicated(int Vnode, string Replicas, bool IsComplete);
 
     private sealed record RepairCompleted(RepairAttempt Attempt, bool IsComplete);
 

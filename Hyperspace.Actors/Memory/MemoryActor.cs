@@ -3,6 +3,7 @@ using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
@@ -13,8 +14,8 @@ using Hyperspace.Contracts.Memory;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Manages this peer's own notes. The actor stores every note on the local disk and replicates it to other peers. It can search either the local notes or the
-/// notes shared by all peers. Commands are stashed until the notes have been loaded from disk.
+/// Manages this peer's own notes. The actor stores every note on the local disk and replicates it to other peers. It searches the local notes, the notes of
+/// its circles and the public notes of all peers. Commands are stashed until the notes have been loaded from disk.
 /// </summary>
 internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
 {
@@ -27,7 +28,9 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly NoteReranker? _reranker;
+    private readonly CircleNotes _circleNotes;
     private LocalNotes _notes = null!;
+    private IDisposable? _subscription;
 
     /// <param name="services">The shared memory services.</param>
     /// <param name="replicaHost">The actor that hosts this peer's vnode replicas.</param>
@@ -35,6 +38,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         (_services, _replicaHost, _self, _replicaClient) = (services, replicaHost, Self, new ReplicaClient(services.Rpc));
         (_replicator, _network) = (new RecordReplicator(services, _replicaClient), new NetworkRecall(services, _replicaClient));
+        _circleNotes = new CircleNotes(services.Tokenizer, services.Directory);
         _repairs = new ReplicaRepairScheduler(RetryIntervals * services.Options.AnnounceInterval);
         _reranker = services.Embedder is { } model
             ? new NoteReranker(model, services.Time, reason =>
@@ -47,6 +51,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             Become(Ready);
             Stash.UnstashAll();
             ScheduleRepair();
+            _subscription = services.Circles.Subscribe(null, [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace], DeliverAsync);
         });
         Receive<WriteFailed>(failed => Restart(failed, "Failed to read the memory database file."));
         ReceiveAny(_ => Stash.Stash());
@@ -67,6 +72,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
     protected override void PostStop()
     {
+        _subscription?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
     }
@@ -75,9 +81,20 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         Receive<MemoryCommands.Store>(store =>
             PersistAndReply(_notes.Decide(store, _services.Time.GetUtcNow()), (records, _, result) =>
-                new MemoryStored(NoteId.Format(records[0].Scope.Vnode, records[0].Id), 1 + result!.ReplicaCount, result.Refusal?.Message)
+                new MemoryStored(
+                    NoteId.Format(records[0].Scope.Vnode, records[0].Id),
+                    1 + result!.ReplicaCount,
+                    result.PublicReplicaCount,
+                    result.Refusal?.Message
+                )
             )
         );
+        Receive<MemoryCommands.Preview>(preview =>
+        {
+            var decision = _notes.Decide(preview.Note, _services.Time.GetUtcNow());
+            Sender.Tell((object?)decision.Refusal ?? new MemoryPreview(((ItemRecord)decision.Records[0]).Item.Open?.Text ?? preview.Note.Content));
+        });
+        Receive<CircleRecordsReceived>(OnCircleRecords);
         Receive<MemoryCommands.Forget>(forget => PersistAndReply(_notes.Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
@@ -89,6 +106,34 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     }
 
     private LocalNotes ReadNotes() => new(_services.Identity, _services.Clock, _services.Encryption, _services.Tokenizer, _services.Store.Load(null));
+
+    private Task DeliverAsync(IReadOnlyList<SignedEnvelope> envelopes, CancellationToken cancellationToken)
+    {
+        var records = envelopes.Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
+        return _self.Ask<Akka.Done>(new CircleRecordsReceived([.. records]), MemoryServices.Timeout, cancellationToken);
+    }
+
+    private void OnCircleRecords(CircleRecordsReceived received)
+    {
+        var records = received.Records.ToLookup(record => record.Envelope.Author == _services.LocalPeerId);
+        foreach (var record in records[false])
+        {
+            _circleNotes.Add(record);
+        }
+
+        // This peer's own records are new only after a disk loss. A forgotten note returns if its tombstone never reached the circle.
+        var tombstones = records[true]
+            .OfType<ItemRecord>()
+            .Where(_notes.HasForgotten)
+            .Select(item => _notes.CreateTombstone(NoteInfo.From(item, null)))
+            .ToList();
+        if (_notes.Apply([.. records[true], .. tombstones]) is { Added.Count: > 0 } change)
+        {
+            PersistAsync(tombstones, change, (_, _, _) => Akka.Done.Instance).PipeTo(ActorRefs.Nobody, failure: HandleWriteFailure);
+        }
+
+        Sender.Tell(Akka.Done.Instance);
+    }
 
     private void OnRestore(MemoryCommands.Restore restore)
     {
@@ -126,8 +171,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();
         foreach (
             var batch in _services
-                .Current.Value.Ring.Members.Select(member => member.Peer)
-                .Where(peer => peer != _services.LocalPeerId)
+                .Current.Value.Table.Replicas.Keys.Where(peer => peer != _services.LocalPeerId)
+                .OrderByDescending(_services.IsTrusted)
                 .Chunk(MemoryLimits.MaxQueriedPeers)
         )
         {
@@ -148,6 +193,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private void OnFetched(Fetched fetched)
     {
         var change = _notes.Apply(fetched.Records);
+        _repairs.CheckAll();
         var restored = new MemoriesRestored(_notes.Count - fetched.Before);
         _services.Store.WriteAsync(change).PipeTo(Sender, Self, () => restored, HandleWriteFailure);
     }
@@ -182,33 +228,51 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         await _services.Store.WriteAsync(change).ConfigureAwait(false);
         FaultPoints.Hit("memory.written");
+        var groups = records.GroupBy(record => (Vnode: record.Route == RecordRoute.Circle ? 0 : record.Scope.Vnode, record.Route));
         var results = await Task.WhenAll(
-                records.GroupBy(record => record.Scope.Vnode).Select(vnodeRecords => ReplicateAsync(vnodeRecords.Key, [.. vnodeRecords]))
+                groups.Select(group =>
+                    group.Key.Route == RecordRoute.Circle
+                        ? _replicator.PublishAsync(group.Select(record => record.Envelope))
+                        : ReplicateAsync(group.Key.Vnode, group.Key.Route, [.. group], change.RemovedByVnode[group.Key.Vnode])
+                )
             )
             .ConfigureAwait(false);
         return reply(records, change, results.FirstOrDefault());
     }
 
-    private async Task<RecordReplicator.ReplicationResult> ReplicateAsync(int vnode, IReadOnlyList<MemoryRecord> records)
+    private async Task<RecordReplicator.ReplicationResult> ReplicateAsync(
+        int vnode,
+        RecordRoute route,
+        IReadOnlyList<MemoryRecord> records,
+        IEnumerable<string> deleted
+    )
     {
-        var remoteWrites = _replicator.PutAsync(vnode, [.. records.Select(record => record.Envelope)], _stopping.Token);
-        var isStoredLocally = await StoreInLocalReplicaAsync(vnode, records).ConfigureAwait(false);
+        var (replicas, envelopes) = (_replicator.GetReplicaSetKey(vnode), records.Select(record => record.Envelope).ToList());
+        var remoteWrites = _replicator.PutAsync(vnode, route, envelopes, _stopping.Token);
+        if (route == RecordRoute.Amendment && deleted.Any())
+        {
+            // An unresponsive stranger must not delay the reply.
+            _ = _replicator.DeleteFromFormerReplicasAsync(vnode, envelopes, [.. deleted], _stopping.Token);
+        }
+
+        var isStoredLocally = !BelongsInLocalReplica(vnode, route) || await StoreInLocalReplicaAsync(vnode, records).ConfigureAwait(false);
         var result = await remoteWrites.ConfigureAwait(false);
-        _self.Tell(new Replicated(vnode, result.IsComplete && isStoredLocally));
+        _self.Tell(new Replicated(vnode, replicas, result.IsComplete && isStoredLocally));
         return result;
     }
 
     /// <summary>
-    /// Stores records in this peer's own replica of their partition (vnode), so that other peers' searches find them. Does nothing if this peer hosts no
-    /// replica of that partition. Returns false if the replica rejected the records or timed out.
+    /// Returns whether this peer's own replica of a partition (vnode) needs a record. It needs public notes, so that other peers' searches find them. It also
+    /// needs amendments, because earlier versions stored all of this peer's notes there.
     /// </summary>
+    private bool BelongsInLocalReplica(int vnode, RecordRoute route) =>
+        route == RecordRoute.Ring
+            ? _services.Current.Value.Ring.IsReplica(_services.LocalPeerId, vnode)
+            : route == RecordRoute.Amendment && _services.HostsReplicas && _services.LocalReplicas.CountRecords(vnode) > 0;
+
+    /// <summary>Stores records in this peer's own replica of their partition (vnode). Returns false if the replica rejected them or timed out.</summary>
     private async Task<bool> StoreInLocalReplicaAsync(int vnode, IReadOnlyList<MemoryRecord> records)
     {
-        if (!_services.Current.Value.Ring.IsReplica(_services.LocalPeerId, vnode))
-        {
-            return true;
-        }
-
         try
         {
             return await _replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false)
@@ -243,6 +307,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         _self.Tell(new WriteFailed(e, this));
         return WriteFailedRefusal;
     }
+
+    private sealed record CircleRecordsReceived(IReadOnlyList<MemoryRecord> Records);
 
     private sealed record Fetched(IReadOnlyList<MemoryRecord> Records, int Before);
 

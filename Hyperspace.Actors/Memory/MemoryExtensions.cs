@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -28,8 +29,9 @@ public static class MemoryExtensions
     /// <summary>
     /// Registers the actor that stores and searches notes, under <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods.
     /// <see cref="ActorKeys.Gossip"/> must be registered first. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IRpc"/> and <see cref="ISwitch"/> services. <c>TextEmbedder</c> is optional. The caller
-    /// must also register the validator for the gossip topic <see cref="Topics.Memory"/>.
+    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="IRpc"/> and
+    /// <see cref="ISwitch"/> services. <c>TextEmbedder</c> is optional. The caller must also register the validator for the gossip topic
+    /// <see cref="Topics.Memory"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -63,6 +65,8 @@ public static class MemoryExtensions
                     new CurrentPlacement(identity.PeerId),
                     new UptimeFile(options.DataDirectory),
                     resolver.GetService<ITrust>(),
+                    resolver.GetService<IPeerDirectory>(),
+                    resolver.GetService<ICircleRecords>(),
                     Random.Shared
                 );
                 system.CloseAfterTermination(() =>
@@ -85,37 +89,45 @@ public static class MemoryExtensions
 
     private static void Serve(MemoryServices services, IActorRef replicaHost)
     {
-        Handle(services.Rpc, RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, token) => PutAsync(request, services, replicaHost, token));
+        Handle(services, RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, _, token) => PutAsync(request, services, replicaHost, token));
         Handle(
-            services.Rpc,
+            services,
             RpcMethods.MemoryMissing,
             MemoryMissingRequest.Parser,
             request => request.Vnode < MemoryLimits.VnodeCount && request.Ids.Count <= MemoryLimits.MaxIdsPerRecord && request.Ids.All(id => id.Length == 32),
-            (request, token) => replicaHost.Ask<MemoryMissingReply>(new ShardMessages.FindMissing((int)request.Vnode, request), AskTimeout, token)
+            (request, _, token) => replicaHost.Ask<MemoryMissingReply>(new ShardMessages.FindMissing((int)request.Vnode, request), AskTimeout, token)
         );
         Handle(
-            services.Rpc,
+            services,
             RpcMethods.MemorySync,
             SetSyncRequest.Parser,
             request => ParseVnode(request.Set) is not null && SetReconciliation.IsValid(request),
-            (request, token) => replicaHost.Ask<SetSyncReply>(new ShardMessages.Compare(ParseVnode(request.Set)!.Value, request), AskTimeout, token)
+            (request, isTrusted, token) =>
+                replicaHost.Ask<SetSyncReply>(new ShardMessages.Compare(ParseVnode(request.Set)!.Value, request, isTrusted), AskTimeout, token)
         );
-        Handle(services.Rpc, RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, token) =>
-            Task.FromResult(services.LocalReplicas.Search(request, token))
+        Handle(services, RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, isTrusted, token) =>
+            Task.FromResult(services.LocalReplicas.Search(request, isTrusted, token))
         );
         services.Rpc.Handle(RpcMethods.MemoryOwn, (call, _) => GetCallerRecordsAsync(call, services.Store));
         services.Rpc.Handle(RpcMethods.MemoryHolder, (_, token) => AnnounceAsync(replicaHost, token));
     }
 
+    /// <summary>Serves a method. The handler receives whether the caller is trusted. Strangers have their own concurrency limit.</summary>
     private static void Handle<TRequest, TReply>(
-        IRpc rpc,
+        MemoryServices services,
         string method,
         MessageParser<TRequest> parser,
         Predicate<TRequest> isValid,
-        Func<TRequest, CancellationToken, Task<TReply>> handler
+        Func<TRequest, bool, CancellationToken, Task<TReply>> handler
     )
         where TRequest : IMessage<TRequest>
-        where TReply : IMessage => rpc.Handle(method, new SyncService<TRequest, TReply>(parser, isValid, handler, maxConcurrent: 64).Serve);
+        where TReply : IMessage
+    {
+        var (trusted, strangers) = (Create(isTrusted: true), Create(isTrusted: false));
+        services.Rpc.Handle(method, (call, token) => (services.IsTrusted(call.Caller) ? trusted : strangers).Serve(call, token));
+
+        SyncService<TRequest, TReply> Create(bool isTrusted) => new(parser, isValid, (request, token) => handler(request, isTrusted, token), maxConcurrent: 64);
+    }
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> AnnounceAsync(
         IActorRef replicaHost,
@@ -189,6 +201,8 @@ public static class MemoryExtensions
 
     private static bool IsValid(MemoryRecallRequest request) =>
         request.Terms.Count <= MemoryLimits.MaxTerms
+        && request.Prefixes.Count <= MemoryLimits.MaxPrefixes
+        && request.Prefixes.All(prefix => prefix >> MemoryLimits.PrefixBits == 0)
         && request.Vnodes.Count + request.Uncounted.Count <= MemoryLimits.VnodeCount
         && request.Vnodes.Concat(request.Uncounted).All(vnode => vnode < MemoryLimits.VnodeCount)
         && request.Vnodes.Concat(request.Uncounted).Distinct().Count() == request.Vnodes.Count + request.Uncounted.Count

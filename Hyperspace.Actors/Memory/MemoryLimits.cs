@@ -47,6 +47,15 @@ internal static class MemoryLimits
     /// <summary>The maximum number of query terms. Further terms are ignored.</summary>
     public const int MaxTerms = 64;
 
+    /// <summary>The number of leading bits of a term's hash that a stranger receives. About a hundred common words share each prefix.</summary>
+    public const int PrefixBits = 10;
+
+    /// <summary>The maximum number of hash prefixes in a query to a stranger.</summary>
+    public const int MaxPrefixes = 16;
+
+    /// <summary>The maximum size of the other circle members' records that are held in memory for searches, in bytes. The oldest are evicted first.</summary>
+    public const long MaxCircleBytes = 128L * 1024 * 1024;
+
     /// <summary>The maximum number of notes in one search result.</summary>
     public const int MaxResults = 100;
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
@@ -31,6 +32,8 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Current">The current replica placement.</param>
 /// <param name="Uptimes">The file that stores the observed uptime of replica peers.</param>
 /// <param name="Trust">The source of peer reputations.</param>
+/// <param name="Directory">The user's circles and trust settings.</param>
+/// <param name="Circles">Replicates circle notes.</param>
 /// <param name="Random">The random source for jitter, which keeps peers from acting simultaneously.</param>
 internal sealed record MemoryServices(
     PeerIdentity Identity,
@@ -50,6 +53,8 @@ internal sealed record MemoryServices(
     CurrentPlacement Current,
     UptimeFile Uptimes,
     ITrust Trust,
+    IPeerDirectory Directory,
+    ICircleRecords Circles,
     Random Random
 )
 {
@@ -58,4 +63,7 @@ internal sealed record MemoryServices(
 
     /// <summary>This peer's id.</summary>
     public PeerId LocalPeerId => Identity.PeerId;
+
+    /// <summary>Returns whether a peer is this peer, a circle member or a trusted peer.</summary>
+    public bool IsTrusted(PeerId peer) => Directory.IsTrusted(peer.ToString());
 }

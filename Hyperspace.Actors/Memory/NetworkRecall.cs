@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Memory;
 
 /// <summary>
 /// Searches the notes of the whole network. The query is sent to enough replicas to cover every partition (vnode), and their results are merged as if they came
-/// from one index.
+/// from one index. Only trusted peers receive the query's terms and filters; see <see cref="PrefixSearch"/>.
 /// </summary>
 /// <param name="services">The shared memory services.</param>
 /// <param name="replicaClient">The client for calling replica peers.</param>
@@ -40,7 +40,7 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
     /// <param name="terms">The query's terms.</param>
     /// <param name="filter">The filter that notes must match.</param>
     /// <param name="limit">The maximum number of candidates per peer. Half as many are returned after merging.</param>
-    /// <param name="searchLocal">Searches this peer's private and shared notes. Called before the first await.</param>
+    /// <param name="searchLocal">Searches the local notes that the ring does not have, and this peer's shared notes. Called before the first await.</param>
     /// <param name="cancellationToken">A token that cancels the search.</param>
     public async Task<Result> QueryAsync(
         IReadOnlyList<uint> terms,
@@ -64,6 +64,7 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         var wanted = (limit + 1) / 2;
         (RecallResult Private, RecallResult Shared)? local = null;
         var peerResults = new List<PeerResult>();
+        var legacyReplies = GetLegacyQueries().Select(query => (Query: query, Reply: QueryAsync(query, baseRequest, wanted, cancellationToken))).ToList();
         var plan = new RecallPlan(services.Current.Value);
         for (var round = 0; round < MaxRounds && plan.Next() is { Count: > 0 } next; round++)
         {
@@ -85,8 +86,28 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         }
 
         local ??= searchLocal();
+        foreach (var (query, replyTask) in legacyReplies)
+        {
+            if (await replyTask.ConfigureAwait(false) is { } reply && Read(query, reply, terms.Count, requireAllRecords: false) is { } peerResult)
+            {
+                peerResults.Add(peerResult);
+            }
+        }
+
         return await RankAsync(peerResults, local.Value.Private, local.Value.Shared, baseRequest, wanted, cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>Returns the queries for legacy shared notes. These notes stay on trusted peers even if strangers have taken over their vnodes.</summary>
+    private IEnumerable<ReplicaQuery> GetLegacyQueries() =>
+        services.Current.Value.Ring.Members.All(member => services.IsTrusted(member.Peer))
+            ? []
+            : services
+                .Current.GetTrustedRing(services.Directory)
+                .Members.Select(member => member.Peer)
+                .Intersect(services.Network.ConnectedPeers)
+                .Take(MemoryLimits.PreferenceListLength)
+                .Append(services.LocalPeerId)
+                .Select(peer => new ReplicaQuery(peer, [], [.. Enumerable.Range(0, MemoryLimits.VnodeCount)], []));
 
     /// <summary>
     /// Returns the number of notes whose full content a replica should include in its search reply. The method estimates how many of the best overall results
@@ -213,7 +234,13 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         request.Searched.AddRange(query.Searched);
         request.Enclosed = (uint)records;
         return query.Peer == services.LocalPeerId
-            ? Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, cancellationToken), cancellationToken)
-            : replicaClient.RecallAsync(query.Peer, request, cancellationToken);
+                ? Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, isTrusted: true, cancellationToken), cancellationToken)
+            : services.IsTrusted(query.Peer) ? replicaClient.RecallAsync(query.Peer, request, cancellationToken)
+            : QueryStrangerAsync(query.Peer, request, cancellationToken);
     }
+
+    private async Task<MemoryRecallReply?> QueryStrangerAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
+        await replicaClient.RecallAsync(peer, PrefixSearch.CreateRequest(request), cancellationToken).ConfigureAwait(false) is { } reply
+            ? PrefixSearch.Search(request, reply, services.Tokenizer, services.Time.GetUtcNow())
+            : null;
 }

@@ -14,9 +14,13 @@ internal sealed record RepairAttempt(int Vnode, string Replicas, int Failures);
 /// <param name="retryDelay">The delay before a vnode is retried after a failure.</param>
 internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
 {
+    // A replica that keeps failing is usually full. After this many failures, the delay grows with each further failure.
+    private const int MaxPromptRetries = 8;
+    private const int MaxDelayFactor = 64;
+
     // The replica peers of each vnode at the time when all of them had all local records.
     private readonly Dictionary<int, string> _complete = [];
-    private readonly Dictionary<int, (int Failures, DateTimeOffset Retry)> _incomplete = [];
+    private readonly Dictionary<int, (int Failures, DateTimeOffset Retry, string Replicas)> _incomplete = [];
     private bool _isRunning;
 
     /// <summary>Records whether new records reached all replicas of a storage partition (vnode).</summary>
@@ -29,7 +33,7 @@ internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
         if (!isComplete)
         {
             _complete.Remove(vnode);
-            _incomplete[vnode] = (_incomplete.GetValueOrDefault(vnode).Failures + 1, default);
+            _incomplete[vnode] = (_incomplete.GetValueOrDefault(vnode).Failures + 1, default, replicas);
         }
         else if (areOnlyRecords)
         {
@@ -52,8 +56,8 @@ internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
 
         foreach (var vnode in vnodes)
         {
-            var (failures, due) = _incomplete.GetValueOrDefault(vnode);
-            if (due <= now && getReplicas(vnode) is var replicas && _complete.GetValueOrDefault(vnode) != replicas)
+            var (failures, due, failedReplicas) = _incomplete.GetValueOrDefault(vnode);
+            if (getReplicas(vnode) is var replicas && (due <= now || replicas != failedReplicas) && _complete.GetValueOrDefault(vnode) != replicas)
             {
                 _isRunning = true;
                 return new RepairAttempt(vnode, replicas, failures);
@@ -63,6 +67,9 @@ internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
         return null;
     }
 
+    /// <summary>Schedules a check of every vnode, because a replica can lose records without notice.</summary>
+    public void CheckAll() => _complete.Clear();
+
     /// <summary>Records the result of a repair attempt.</summary>
     public void End(RepairAttempt attempt, bool isComplete, DateTimeOffset now)
     {
@@ -70,7 +77,7 @@ internal sealed class ReplicaRepairScheduler(TimeSpan retryDelay)
         var failures = _incomplete.GetValueOrDefault(attempt.Vnode).Failures;
         if (!isComplete)
         {
-            _incomplete[attempt.Vnode] = (failures + 1, now + retryDelay);
+            _incomplete[attempt.Vnode] = (failures + 1, now + (retryDelay * Math.Clamp(failures - MaxPromptRetries, 1, MaxDelayFactor)), attempt.Replicas);
         }
         else if (failures == attempt.Failures)
         {

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Benchmarks.Memory;
 
@@ -60,7 +61,7 @@ internal static partial class LocomoPart
                 var note = new NoteInfo
                 {
                     Id = turn.Id,
-                    Scope = MemoryScope.ForSharedNotes("", new(turn.Session)),
+                    Scope = MemoryScope.ForSharedNotes("", new(turn.Session), Audience.Public),
                     Seq = ++seq,
                 };
                 index.Add(note, words.CountWords(turn.Text));

@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary>A group of peer processes that share a distributed memory.</summary>
+/// <summary>A group of peer processes that trust each other and share a distributed memory.</summary>
 internal sealed class MemoryPeers : IAsyncDisposable
 {
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromMinutes(2);
@@ -66,8 +66,15 @@ internal sealed class MemoryPeers : IAsyncDisposable
     /// <summary>Starts another peer and adds it to the group.</summary>
     public async Task<ChildPeer> JoinAsync(CancellationToken cancellationToken)
     {
-        _peers.Add(await StartPeerAsync(_peers.Count, cancellationToken));
-        return _peers[^1];
+        var joined = await StartPeerAsync(_peers.Count, cancellationToken);
+        _peers.Add(joined);
+        foreach (var other in Running.Where(peer => peer != joined))
+        {
+            await other.Api.CallAsync("trust.set", new JsonObject { ["peerId"] = joined.PeerId }, cancellationToken);
+            await joined.Api.CallAsync("trust.set", new JsonObject { ["peerId"] = other.PeerId }, cancellationToken);
+        }
+
+        return joined;
     }
 
     /// <summary>Restarts a peer that was killed.</summary>
@@ -100,14 +107,14 @@ internal sealed class MemoryPeers : IAsyncDisposable
         }
     }
 
-    /// <summary>Stores a shared note, and returns its ID and the number of peers that have a copy.</summary>
+    /// <summary>Stores a public note, and returns its ID and the number of peers that have a copy.</summary>
     public static async Task<(string Id, int Copies)> StoreAsync(ChildPeer peer, string content, string sessionId, CancellationToken cancellationToken)
     {
         var note = new JsonObject
         {
             ["content"] = content,
             ["sessionId"] = sessionId,
-            ["shared"] = true,
+            ["audience"] = "public",
         };
         var stored = (await peer.Api.CallAsync("memory.store", note, cancellationToken))!;
         return (stored["id"]!.GetValue<string>(), stored["copies"]!.GetValue<int>());

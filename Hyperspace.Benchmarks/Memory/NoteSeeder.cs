@@ -4,12 +4,13 @@ using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Benchmarks.Memory;
 
 /// <summary>
-/// Writes shared notes directly into the files of peers that have not started yet. The result is the same as with <c>memory.store</c>, but takes one minute
+/// Writes public notes directly into the files of peers that have not started yet. The result is the same as with <c>memory.store</c>, but takes one minute
 /// instead of ten.
 /// </summary>
 internal static class NoteSeeder
@@ -26,7 +27,7 @@ internal static class NoteSeeder
         await Parallel.ForEachAsync(Enumerable.Range(0, sessions.Count), async (i, _) =>
         {
             var author = identities[i % identities.Count];
-            var scope = MemoryScope.ForSharedNotes(author.PeerId.ToString(), new(sessions[i].Session));
+            var scope = MemoryScope.ForSharedNotes(author.PeerId.ToString(), new(sessions[i].Session), Audience.Public);
             var notes = sessions[i].Notes.Select((text, index) => Seal(author, scope, (ulong)index + 1, sessions[i].Session, text, clock)).ToList();
             var replicaWrites = ring.PreferenceList(scope.Vnode)
                 .Take(MemoryLimits.ReplicationFactor)
@@ -42,6 +43,7 @@ internal static class NoteSeeder
         {
             Scope = ByteString.CopyFrom(Convert.FromHexString(scope.Key)),
             Seq = seq,
+            Published = true,
             Open = new MemoryContent { SessionId = session, Text = text },
         };
         return SignedEnvelope.Seal(author.Keys, EnvelopeTypes.Memory, item.ToByteArray(), clock.Next());

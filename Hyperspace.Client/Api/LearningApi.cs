@@ -147,8 +147,8 @@ public sealed record LearningPlaybook([MaxLength(64)] string TaskType) : IReques
 /// <param name="TokenBudget">The maximum size of the returned text, in tokens (o200k encoding). If omitted, the size is unlimited.</param>
 /// <param name="SessionId">The ID of the session that the run will be recorded with.</param>
 /// <param name="Notes">
-/// The notes to search for the input. "mine" searches your notes. "network" also searches shared notes, which sends hashes of the input's words to other peers.
-/// "none" skips the search.
+/// The notes to search for the input. "circles" searches your notes and the notes of your circles. "mine" searches your notes. "network" also queries other
+/// peers for the public notes of trusted authors. "none" skips the search.
 /// </param>
 [Method("learning.context"), Repeatable]
 public sealed record LearningContext(
@@ -157,7 +157,7 @@ public sealed record LearningContext(
     [Range(1, 100)] int Limit = 8,
     [Range(1, 1_000_000)] int? TokenBudget = null,
     [MaxLength(128)] string? SessionId = null,
-    [AllowedValues("mine", "network", "none")] string Notes = "mine"
+    [AllowedValues("circles", "mine", "network", "none")] string Notes = "circles"
 ) : IRequest<RunContext>;
 
 /// <summary>The result of recording a run.</summary>

@@ -34,18 +34,24 @@ public sealed record ToolRegister(
 /// <param name="Type">The backend type: "http" (requires url) or "builtin" (requires tool).</param>
 /// <param name="Url">The URL to which the tool's parameters are posted. Applies to the "http" type.</param>
 /// <param name="Headers">HTTP headers to send with every request. Applies to the "http" type.</param>
-/// <param name="Tool">The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "table-query" or "code-review".</param>
+/// <param name="Tool">
+/// The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "table-query", "code-review" or "memory-storage".
+/// </param>
 /// <param name="Folder">
 /// The folder whose files callers may read through docs-search, docs-read or table-query. For code-review, set a folder to let callers refer to files.
 /// </param>
 /// <param name="AllowPrivate">Whether the tool may also fetch pages from private networks. Applies to fetch-page and code-review.</param>
+/// <param name="Megabytes">The storage that one call of memory-storage grants (default: 100).</param>
+/// <param name="Days">The number of days for which memory-storage grants the storage (default: 30).</param>
 public sealed record ToolProvider(
     [MaxLength(32)] string Type,
     [MaxLength(4096)] string? Url = null,
     [MaxLength(128), MaxItemLength(8192)] IReadOnlyDictionary<string, string>? Headers = null,
     [MaxLength(128)] string? Tool = null,
     [MaxLength(4096)] string? Folder = null,
-    bool? AllowPrivate = null
+    bool? AllowPrivate = null,
+    [Range(1, 1_000_000)] int? Megabytes = null,
+    [Range(1, 3650)] int? Days = null
 );
 
 /// <summary>Unregisters a tool of this peer and withdraws it from the network.</summary>

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Tests.Memory;
@@ -30,7 +31,7 @@ public class LocalNotesTests
     {
         var notes = MemoryPeer.Notes();
         var record = (ItemRecord)
-            notes.Decide(new MemoryCommands.Store("", "Use the key AKIAIOSFODNN7EXAMPLE for it.", Shared: true), MemoryPeer.Now).Records[0];
+            notes.Decide(new MemoryCommands.Store("", "Use the key AKIAIOSFODNN7EXAMPLE for it.", Audience.Public), MemoryPeer.Now).Records[0];
         Assert.DoesNotContain("AKIAIOSFODNN7EXAMPLE", record.Item.Open.Text, StringComparison.Ordinal);
     }
 
@@ -81,12 +82,12 @@ public class LocalNotesTests
             Assert.All(decision.Records, record => Assert.True(others.Add(record).IsNew));
         }
 
-        Do(notes, notes.Decide(new MemoryCommands.Store("s", "The first.", Shared: true), MemoryPeer.Now));
+        Do(notes, notes.Decide(new MemoryCommands.Store("s", "The first.", Audience.Public), MemoryPeer.Now));
         Do(notes, notes.Decide(new MemoryCommands.Forget(All: true)));
 
         // This must hold even if the clock moved backward in the meantime.
         var again = MemoryPeer.Notes([.. disk.Values]);
-        Do(again, again.Decide(new MemoryCommands.Store("s", "The second.", Shared: true), MemoryPeer.Now.AddDays(-1)));
+        Do(again, again.Decide(new MemoryCommands.Store("s", "The second.", Audience.Public), MemoryPeer.Now.AddDays(-1)));
         Assert.Single(others.Notes);
         Assert.Equal(1, MemoryPeer.Notes([.. disk.Values]).Count);
     }
@@ -104,7 +105,7 @@ public class LocalNotesTests
             {
                 0 when ids.Count > 0 => notes.Decide(new MemoryCommands.Forget(Id: ids[random.Next(ids.Count)])),
                 1 when random.Next(4) == 0 => notes.Decide(new MemoryCommands.Forget(SessionId: $"s{random.Next(2)}")),
-                _ => notes.Decide(new MemoryCommands.Store($"s{random.Next(2)}", $"Note {i}", Shared: true), MemoryPeer.Now),
+                _ => notes.Decide(new MemoryCommands.Store($"s{random.Next(2)}", $"Note {i}", Audience.Public), MemoryPeer.Now),
             };
             notes.Apply(decision.Records);
             records.AddRange(decision.Records);

@@ -11,7 +11,7 @@ public class MemoryEndToEndTests
         var stored = (await peer.CallAsync("memory.store", new { sessionId = "ses_1", content = "Market analysis: bullish trend" }))!;
         Assert.Equal(1, stored["copies"]!.GetValue<int>());
         var id = stored["id"]!.GetValue<string>();
-        await peer.StoreAsync("The cat sleeps on the keyboard.", shared: true);
+        await peer.StoreAsync("The cat sleeps on the keyboard.", "public");
 
         Assert.Equal(["Market analysis: bullish trend"], await peer.RecallAsync("what was the trend of the markets"));
         Assert.Equal(["The cat sleeps on the keyboard."], await peer.RecallAsync("cats", "network"));
@@ -28,13 +28,13 @@ public class MemoryEndToEndTests
     }
 
     [ThoroughFact]
-    public async Task Shared_notes_are_found_by_all_peers_and_private_notes_only_by_their_author()
+    public async Task Public_notes_are_found_by_all_peers_and_private_notes_only_by_their_author()
     {
         await using var network = await MemoryNetwork.StartAsync(4, i =>
             i == 3 ? Actors.Configuration.PeerProfile.Light : Actors.Configuration.PeerProfile.Full
         );
         var (author, other, light) = (network.Members[0], network.Members[1], network.Members[3]);
-        var shared = (await author.CallAsync("memory.store", new { content = "The harbour freezes in January.", shared = true }))!;
+        var shared = (await author.CallAsync("memory.store", new { content = "The harbour freezes in January.", audience = "public" }))!;
         var hidden = (await author.CallAsync("memory.store", new { content = "The harbour master drinks." }))!;
         Assert.Equal(3, shared["copies"]!.GetValue<int>());
         Assert.Equal(3, hidden["copies"]!.GetValue<int>());
@@ -48,7 +48,7 @@ public class MemoryEndToEndTests
             Assert.Contains("No reachable peer", refused.Message, StringComparison.Ordinal);
         }
 
-        var lightly = (await light.CallAsync("memory.store", new { content = "Light peers remember, too: pomegranate.", shared = true }))!;
+        var lightly = (await light.CallAsync("memory.store", new { content = "Light peers remember, too: pomegranate.", audience = "public" }))!;
         Assert.Equal(4, lightly["copies"]!.GetValue<int>());
         Assert.Equal(["Light peers remember, too: pomegranate."], await other.RecallAsync("pomegranates", "network"));
 

@@ -2,6 +2,7 @@ using FsCheck;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -111,7 +112,9 @@ public class MemoryIndexTests
     public bool Vnodes_outside_the_query_do_not_affect_results(int seed)
     {
         var (random, whole, asked, counted) = (new Random(seed), new MemoryIndex(), new MemoryIndex(), new MemoryIndex());
-        var vnodes = Enumerable.Range(0, 12).ToDictionary(scope => scope, scope => MemoryScope.ForSharedNotes("author", new($"s{scope}")).Vnode);
+        var vnodes = Enumerable
+            .Range(0, 12)
+            .ToDictionary(scope => scope, scope => MemoryScope.ForSharedNotes("author", new($"s{scope}"), Audience.Public).Vnode);
         for (var i = 0; i < 80; i++)
         {
             var (scope, text) = (random.Next(12), Text(random));
@@ -141,7 +144,7 @@ public class MemoryIndexTests
             new NoteInfo
             {
                 Id = id,
-                Scope = MemoryScope.ForSharedNotes("author", new(scope)),
+                Scope = MemoryScope.ForSharedNotes("author", new(scope), Audience.Public),
                 Seq = seq,
             },
             MemoryPeer.Words.CountWords(text)

@@ -1,16 +1,21 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Memory.Placement;
+using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Reputation;
@@ -26,17 +31,30 @@ internal sealed class MemoryMesh : IAsyncDisposable
 
     public IReadOnlyList<Member> Members => _members;
 
+    /// <summary>Starts connected peers. They trust each other, except for those whose index <paramref name="isStranger"/> selects.</summary>
     public static async Task<MemoryMesh> StartAsync(
         int peers,
         MemoryOptions? options = null,
         Func<int, TimeProvider>? time = null,
-        IEmbeddingModel? embedder = null
+        IEmbeddingModel? embedder = null,
+        Func<int, bool>? isStranger = null,
+        Func<int, string, Task>? prepare = null
     )
     {
         var mesh = new MemoryMesh();
         for (byte i = 1; i <= peers; i++)
         {
-            mesh._members.Add(await Member.StartAsync(mesh, i, options ?? new MemoryOptions(), time?.Invoke(i) ?? TimeProvider.System, embedder));
+            var (index, clock) = (i - 1, time?.Invoke(i) ?? TimeProvider.System);
+            mesh._members.Add(
+                await Member.StartAsync(mesh, i, options ?? new MemoryOptions(), clock, embedder, directory =>
+                    prepare?.Invoke(index, directory) ?? Task.CompletedTask
+                )
+            );
+        }
+
+        foreach (var stranger in mesh._members.Where((_, i) => isStranger?.Invoke(i) == true))
+        {
+            mesh._members.ForEach(other => stranger.SetMutualRelation(other, PeerRelation.Stranger));
         }
 
         mesh.Join(mesh._members, mesh._members);
@@ -76,19 +94,29 @@ internal sealed class MemoryMesh : IAsyncDisposable
     {
         private readonly ConcurrentBag<IActorRef> _subscribers = [];
 
-        private Member(LoopbackNetwork.Node node) => Node = node;
+        private Member(LoopbackNetwork.Node node) => (Node, Directory) = (node, new FakePeerDirectory(node.LocalPeer.ToString()));
 
         public LoopbackNetwork.Node Node { get; }
 
+        public FakePeerDirectory Directory { get; }
+
         public EngineFixture Engine { get; private set; } = null!;
 
-        public static async Task<Member> StartAsync(MemoryMesh mesh, byte peer, MemoryOptions options, TimeProvider time, IEmbeddingModel? embedder)
+        public static async Task<Member> StartAsync(
+            MemoryMesh mesh,
+            byte peer,
+            MemoryOptions options,
+            TimeProvider time,
+            IEmbeddingModel? embedder,
+            Func<string, Task> prepare
+        )
         {
             var identity = RatingsTests.CreateIdentity(peer);
             var member = new Member(mesh._network.Join(identity.PeerId));
             member.Engine = await EngineFixture.StartAsync(
                 builder =>
                     builder
+                        .WithActors((_, _, resolver) => prepare(resolver.GetService<PeerOptions>().DataDirectory))
                         .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Gossip(mesh, member)))))
                         .WithMemory(),
                 services =>
@@ -98,6 +126,8 @@ internal sealed class MemoryMesh : IAsyncDisposable
                         .AddSingleton(time)
                         .AddSingleton(new HybridClock(time))
                         .AddSingleton<ITrust>(new FixedTrust(_ => 1))
+                        .AddSingleton<IPeerDirectory>(member.Directory)
+                        .AddSingleton<ICircleRecords>(new NoCircles())
                         .AddSingleton<IRpc>(member.Node)
                         .AddSingleton<ISwitch>(member.Node);
                     if (embedder is not null)
@@ -110,12 +140,36 @@ internal sealed class MemoryMesh : IAsyncDisposable
             return member;
         }
 
+        public void SetMutualRelation(Member other, PeerRelation relation)
+        {
+            Directory.Set(other.Node.LocalPeer.ToString(), relation);
+            other.Directory.Set(Node.LocalPeer.ToString(), relation);
+        }
+
+        public async Task<int> CountHeldAsync() => (await AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())).StoredRecords;
+
+        /// <summary>Returns the records of this peer that another peer stores.</summary>
+        public async Task<IReadOnlyList<MemoryRecord>> GetOwnRecordsAsync(Member replica) =>
+            [
+                .. (await new ReplicaClient(Node).GetAuthoredRecordsAsync(replica.Node.LocalPeer, CancellationToken.None)).Select(bytes =>
+                    MemoryRecord.Open(bytes, out _)!
+                ),
+            ];
+
         public Task<T> AskAsync<T>(object command) => Engine.Get<ActorKeys.Memory>().Ask<T>(command, EngineFixture.Timeout);
 
-        public async Task<string> StoreAsync(string content) => (await AskAsync<MemoryStored>(new MemoryCommands.Store("", content, Shared: true))).Id;
+        public async Task<string> StoreAsync(string content) => (await AskAsync<MemoryStored>(new MemoryCommands.Store("", content, Audience.Public))).Id;
 
         public async Task<IReadOnlyList<string>> RecallAsync(string query) =>
             [.. (await AskAsync<MemoriesFound>(new MemoryCommands.Recall(query, MemoryScopes.Network, Limit: 100))).Notes.Select(note => note.Content).Order()];
+
+        private sealed class NoCircles : ICircleRecords
+        {
+            public Task<int> PublishAsync(SignedEnvelope record) => Task.FromResult(0);
+
+            public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
+                Stream.Null;
+        }
 
         /// <summary>A fake gossip actor that delivers published messages to the subscribers on all connected peers.</summary>
         private sealed class Gossip : ReceiveActor

@@ -20,7 +20,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
     /// <summary>Starts a network and waits until its peers have discovered each other.</summary>
     /// <param name="peers">The number of peers.</param>
     /// <param name="profile">Returns the profile of the peer with the given index. The default is the full profile.</param>
-    /// <param name="strangers">If true, the peers do not trust each other. By default, two or more peers form the circle <see cref="TestCircles.Name"/>.</param>
+    /// <param name="strangers">If true, the peers are strangers. By default, two or more peers form the circle <see cref="TestCircles.Name"/>.</param>
     /// <param name="configure">Changes the options of the peer with the given index.</param>
     public static async Task<MemoryNetwork> StartAsync(
         int peers,
@@ -109,14 +109,14 @@ internal sealed class MemoryNetwork : IAsyncDisposable
         public Task<JsonNode?> CallAsync(string method, object? parameters = null) =>
             Api.CallAsync(method, (JsonObject?)System.Text.Json.JsonSerializer.SerializeToNode(parameters ?? new { }));
 
-        public async Task<string> StoreAsync(string content, bool shared = false, string? sessionId = null) =>
+        public async Task<string> StoreAsync(string content, string? audience = null, string? sessionId = null) =>
             (
                 await CallAsync(
                     "memory.store",
                     new
                     {
                         content,
-                        shared,
+                        audience,
                         sessionId,
                     }
                 )

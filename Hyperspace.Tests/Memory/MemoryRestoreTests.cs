@@ -11,7 +11,7 @@ public class MemoryRestoreTests
         await using var network = await MemoryNetwork.StartAsync(4);
         var author = network.Members[3];
         await author.StoreAsync("The cellar key hangs behind the clock.");
-        await author.StoreAsync("The market is on Fridays.", shared: true);
+        await author.StoreAsync("The market is on Fridays.", "public");
         var key = (await author.CallAsync("memory.export", new { withKey = true }))!["key"]!.GetValue<string>();
 
         await network.LoseMemoryAsync(author);
@@ -22,7 +22,7 @@ public class MemoryRestoreTests
         await network.WaitForConvergenceAsync();
         Assert.Empty(await again.RecallAsync("cellar key"));
 
-        // Without the key, only the shared note can be restored.
+        // Without the key, only the public note can be restored.
         Assert.Equal(1, (await again.CallAsync("memory.restore"))!["restored"]!.GetValue<int>());
         Assert.Equal(["The market is on Fridays."], await again.RecallAsync("market"));
         Assert.Equal(1, (await again.CallAsync("memory.restore", new { key }))!["restored"]!.GetValue<int>());

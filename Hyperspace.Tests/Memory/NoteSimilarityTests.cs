@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Tests.Embedding;
 using Microsoft.Extensions.Time.Testing;
@@ -118,5 +119,5 @@ public class NoteSimilarityTests
     }
 
     private static MemoryNote Note(string id, string content, double score) =>
-        new(id, content, score, "author", new(id), DateTimeOffset.UnixEpoch, [], Shared: false, null, null);
+        new(id, content, score, "author", new(id), DateTimeOffset.UnixEpoch, [], Audience.Private, null, null);
 }

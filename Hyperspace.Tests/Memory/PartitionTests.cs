@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Tests.Memory;
@@ -10,7 +11,7 @@ public class PartitionTests
     public async Task Peer_with_hours_of_clock_skew_stores_and_recalls_notes(int hours)
     {
         await using var mesh = await MemoryMesh.StartAsync(4, time: i => i == 1 ? new SkewedClock(TimeSpan.FromHours(hours)) : TimeProvider.System);
-        var stored = await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("", "The bakery opens at six.", Shared: true));
+        var stored = await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("", "The bakery opens at six.", Audience.Public));
         Assert.InRange(stored.ReplicaCount, 3, 4);
         await mesh.Members[1].StoreAsync("The bakery closes at noon.");
         string[] both = ["The bakery closes at noon.", "The bakery opens at six."];

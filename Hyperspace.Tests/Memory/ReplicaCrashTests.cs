@@ -51,14 +51,14 @@ public sealed class ReplicaCrashTests : IAsyncLifetime
                             new JsonObject
                             {
                                 ["content"] = $"The word of the day is zebra{i}.",
-                                ["shared"] = true,
+                                ["audience"] = "public",
                                 ["sessionId"] = $"s{i}",
                             }
                         )
                 )
         );
         _peers[0].Kill();
-        Assert.All(stored, note => Assert.InRange(note!["copies"]!.GetValue<int>(), 3, 4));
+        Assert.All(stored, note => Assert.InRange(note!["copies"]!.GetValue<int>() + note["publicCopies"]!.GetValue<int>(), 3, 4));
         await FindAllAsync();
         _peers[1].Kill();
         await FindAllAsync();

@@ -1,10 +1,19 @@
 using System.Text.Json;
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Memory;
@@ -22,7 +31,7 @@ public class StorageQuotaTests
         var refused = await StoreAsync(author, "second " + text);
         Assert.Equal(1, refused.ReplicaCount);
         Assert.Contains("memory-storage", refused.Refusal, StringComparison.Ordinal);
-        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 1, what: "the replica has the first note");
+        await Eventually.TrueAsync(async () => await replica.CountHeldAsync() == 1, what: "the replica has the first note");
         Assert.Contains("first " + text, await replica.RecallAsync("first"));
 
         var tool = new MemoryStorageTool(replica.Engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>(), TimeProvider.System);
@@ -35,7 +44,7 @@ public class StorageQuotaTests
         Assert.Equal(2, (await StoreAsync(author, "third " + text)).ReplicaCount);
 
         // The rejected note is replicated again.
-        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 3, what: "the replica has the note that it previously rejected");
+        await Eventually.TrueAsync(async () => await replica.CountHeldAsync() == 3, what: "the replica has the note that it previously rejected");
         Assert.False((await tool.RunAsync(default, JsonSerializer.SerializeToElement(new { peerId = "nobody" }), CancellationToken.None)).Ok);
     }
 
@@ -51,23 +60,71 @@ public class StorageQuotaTests
     }
 
     [Fact]
-    public void Strangers_can_use_half_of_the_quota_and_the_rest_is_for_replica_peers_and_buyers()
+    public void Strangers_share_one_quota_that_does_not_limit_members_and_buyers()
     {
-        var quota = new StorageQuota("self", new MemoryOptions { MaxBytes = 64 << 20, FreeBytesPerAuthor = 1 << 20 });
-        var note = MemoryPeer.Notes().Decide(new MemoryCommands.Store("", "x"), MemoryPeer.Now).Records;
-        var author = note[0].Scope.Author;
-        Refusal? Refused(bool isReplica = false) => quota.CheckQuota(note, peer => peer == "holder" || (isReplica && peer == author), MemoryPeer.Now);
+        var directory = new FakePeerDirectory("self", PeerRelation.Stranger);
+        var quota = new StorageQuota("self", new MemoryOptions { MaxBytes = 64 << 20 }, directory);
+        Refusal? Reserve(string author, int days = 0) => quota.Reserve(author, StorageUsage.Of(500, 1), areNotes: true, MemoryPeer.Now.AddDays(days));
 
-        quota.Add("holder", 20 << 20);
-        quota.Add("stranger", 31 << 20);
-        Assert.Null(Refused());
-        quota.Add("another", 1 << 20);
-        Assert.Contains("peers that host replicas", Refused()!.Message, StringComparison.Ordinal);
-        Assert.Null(Refused(isReplica: true));
-        quota.Add(new StorageGrant(author, 1, MemoryPeer.Now.AddDays(1)), MemoryPeer.Now);
-        Assert.Null(Refused());
-        quota.Add("holder", 12 << 20);
-        Assert.Contains("reached its total storage quota", Refused()!.Message, StringComparison.Ordinal);
+        // An old data directory can hold more than the quota.
+        quota.Add("old", StorageUsage.Of(500, 20_000));
+        Assert.Contains("5 MB for the notes of all strangers", Reserve("new")!.Message, StringComparison.Ordinal);
+        directory.Set("member", PeerRelation.Member);
+        Assert.Null(Reserve("member"));
+        quota.Add(new StorageGrant("buyer", 1 << 20, MemoryPeer.Now.AddDays(1)));
+        Assert.Null(Reserve("buyer"));
+        Assert.NotNull(Reserve("buyer", days: 2));
+
+        directory.Set("old", PeerRelation.Trusted);
+        Assert.Null(Reserve("new"));
+        quota.Add("old", StorageUsage.Of(1 << 20, 64));
+        Assert.Contains("reached its total storage quota", Reserve("member")!.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>The sizes are those of the smallest note, of a note that just needs an overflow page, and of a large note.</summary>
+    [Theory]
+    [InlineData(1, 64)]
+    [InlineData(600, 32)]
+    [InlineData(60_000, 2)]
+    public async Task Ten_flooding_identities_cannot_exceed_the_disk_quota_for_strangers(int noteLength, int notesPerRequest)
+    {
+        await using var mesh = await MemoryMesh.StartAsync(3, isStranger: i => i == 1);
+        var (replica, sender, member) = (mesh.Members[0], mesh.Members[1], mesh.Members[2]);
+        Enumerable
+            .Range(100, 10)
+            .ToList()
+            .ForEach(seed => replica.Directory.Set(RatingsTests.CreateIdentity((byte)seed).PeerId.ToString(), PeerRelation.Stranger));
+        var deletions = await Task.WhenAll(Enumerable.Range(100, 10).Select(seed => Task.Run(() => FloodAsync((byte)seed))));
+
+        long GetFileBytes() => new DirectoryInfo(replica.Engine.Options.DataDirectory).GetFiles(NoteStore.FileName + "*").Sum(file => file.Length);
+        await Eventually.TrueAsync(() => GetFileBytes() <= StrangerLimits.MaxNoteBytes, what: "the write-ahead log has been truncated");
+        Assert.True(GetFileBytes() > StrangerLimits.MaxNoteBytes / 3, $"Only {GetFileBytes()} bytes were accepted.");
+
+        // A full quota blocks neither members nor deletions.
+        var stored = await member.AskAsync<MemoryStored>(new MemoryCommands.Store("", new string('x', 60_000)));
+        Assert.Equal(2, stored.ReplicaCount);
+        var held = await replica.CountHeldAsync();
+        foreach (var records in deletions)
+        {
+            await PutAsync(sender, replica, records);
+        }
+
+        Assert.InRange(await replica.CountHeldAsync(), 1, held / 2);
+
+        async Task<IReadOnlyList<MemoryRecord>> FloodAsync(byte seed)
+        {
+            var identity = RatingsTests.CreateIdentity(seed);
+            var notes = new LocalNotes(identity, new HybridClock(TimeProvider.System), MemoryPeer.Key(seed), MemoryPeer.Words, []);
+            var store = new MemoryCommands.Store("", new string('x', noteLength));
+            IReadOnlyList<MemoryRecord> batch;
+            do
+            {
+                batch = [.. Enumerable.Range(0, notesPerRequest).Select(_ => notes.Decide(store, MemoryPeer.Now).Records[0])];
+                notes.Apply(batch);
+            } while (await PutAsync(sender, replica, batch));
+
+            return notes.Decide(new MemoryCommands.Forget(All: true)).Records;
+        }
     }
 
     [Fact]
@@ -85,8 +142,13 @@ public class StorageQuotaTests
         directory.Delete(recursive: true);
     }
 
-    private static async Task<int> HeldAsync(MemoryMesh.Member member) => (await member.AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())).StoredRecords;
+    private static async Task<bool> PutAsync(MemoryMesh.Member sender, MemoryMesh.Member replica, IEnumerable<MemoryRecord> records)
+    {
+        var request = new MemoryPutRequest { Envelopes = { records.Select(record => ByteString.CopyFrom(record.Envelope.Bytes.Span)) } };
+        var reply = await sender.Node.CallUnaryAsync(replica.Node.LocalPeer, RpcMethods.MemoryPut, request.ToByteArray(), HangGuard.Timeout);
+        return MemoryPutReply.Parser.ParseFrom(reply.Span).Code.Length == 0;
+    }
 
     private static Task<MemoryStored> StoreAsync(MemoryMesh.Member member, string content) =>
-        member.AskAsync<MemoryStored>(new MemoryCommands.Store("", content, Shared: true));
+        member.AskAsync<MemoryStored>(new MemoryCommands.Store("", content, Audience.Public));
 }

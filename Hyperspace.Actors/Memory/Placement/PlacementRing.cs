@@ -33,13 +33,7 @@ internal sealed class PlacementRing
 {
     private readonly PeerId[][] _preferenceLists;
 
-    private readonly HashSet<string> _ids;
-
-    private PlacementRing(IReadOnlyList<RingMember> members, PeerId[][] preferenceLists)
-    {
-        (Members, _preferenceLists) = (members, preferenceLists);
-        _ids = [.. members.Select(member => member.Peer.ToString())];
-    }
+    private PlacementRing(IReadOnlyList<RingMember> members, PeerId[][] preferenceLists) => (Members, _preferenceLists) = (members, preferenceLists);
 
     /// <summary>The ring with no members.</summary>
     public static PlacementRing Empty { get; } = Create([]);
@@ -64,10 +58,6 @@ internal sealed class PlacementRing
 
         return new PlacementRing(members, preferenceLists);
     }
-
-    /// <summary>Returns whether a peer is a member of the ring.</summary>
-    /// <param name="peer">The peer's id.</param>
-    public bool Contains(string peer) => _ids.Contains(peer);
 
     /// <summary>
     /// Returns the peers that can host a partition (vnode), in order of preference. The first three host the partition's replicas, and the rest are fallbacks

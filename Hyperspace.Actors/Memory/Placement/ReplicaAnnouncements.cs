@@ -35,7 +35,8 @@ internal static class ReplicaAnnouncements
         IEnumerable<KeyValuePair<int, VnodeContent>> vnodes,
         IEnumerable<Multiaddr> addresses,
         HybridTime time,
-        bool isLeaving = false
+        bool isLeaving = false,
+        ulong incarnation = 0
     ) =>
         SignedEnvelope.Seal(
             identity.Keys,
@@ -43,6 +44,7 @@ internal static class ReplicaAnnouncements
             new MemoryHolder
             {
                 Leaves = isLeaving,
+                Incarnation = incarnation,
                 Vnodes =
                 {
                     vnodes.Select(vnode => new VnodeDigest
@@ -106,7 +108,7 @@ internal static class ReplicaAnnouncements
 
         var addresses = content.Addresses.Select(text => Multiaddr.TryParse(text, out var address) ? address : null).OfType<Multiaddr>().ToList();
         return new ReplicaAnnouncement(
-            new ReplicaPeer(envelope.Author, GetAddressRange(addresses), envelope.Time, now, vnodes.ToImmutable()),
+            new ReplicaPeer(envelope.Author, GetAddressRange(addresses), envelope.Time, now, vnodes.ToImmutable()) { Incarnation = content.Incarnation },
             content.Leaves,
             addresses
         );

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -18,6 +19,8 @@ internal sealed class ReplicaClient(IRpc rpc)
     // The maximum to download from one replica peer, far above any free quota.
     private const long MaxAuthoredBytes = 1L << 30;
 
+    private const int MaxRefusalLength = 300;
+
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
@@ -32,7 +35,9 @@ internal sealed class ReplicaClient(IRpc rpc)
             var (reply, failure) = await CallAsync(peer, RpcMethods.MemoryPut, request, MemoryPutReply.Parser, cancellationToken).ConfigureAwait(false);
             if (reply is null || reply.Code.Length > 0)
             {
-                return reply is null ? new Refusal(ErrorCodes.PeerUnreachable, failure!) : new Refusal(reply.Code, reply.Message);
+                return reply is null
+                    ? new Refusal(ErrorCodes.PeerUnreachable, failure!)
+                    : new Refusal(reply.Code, UntrustedText.ToLine(reply.Message, MaxRefusalLength));
             }
         }
 
@@ -55,6 +60,8 @@ internal sealed class ReplicaClient(IRpc rpc)
             missing.UnionWith(reply.Ids.Select(id => Convert.ToHexStringLower(id.Span)));
         }
 
+        // Otherwise, the peer could obtain any record of this peer by naming its ID.
+        missing.IntersectWith(ids);
         return missing;
     }
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
@@ -21,6 +22,7 @@ internal sealed record ReplicaPlacement(PeerId LocalPeerId, PlacementRing Ring, 
 internal sealed class CurrentPlacement(PeerId self)
 {
     private volatile ReplicaPlacement _placement = new(self, PlacementRing.Empty, ReplicaTable.Empty);
+    private volatile TrustedRing _trusted = new(ReplicaTable.Empty, 0, PlacementRing.Empty);
 
     /// <summary>The current replica placement snapshot.</summary>
     public ReplicaPlacement Value
@@ -28,4 +30,25 @@ internal sealed class CurrentPlacement(PeerId self)
         get => _placement;
         set => _placement = value;
     }
+
+    /// <summary>
+    /// Returns the ring of the other trusted peers that host replicas. It ignores address ranges, uptime and reputation, which only guard against strangers.
+    /// </summary>
+    public PlacementRing GetTrustedRing(IPeerDirectory directory)
+    {
+        var (cached, table, version) = (_trusted, _placement.Table, directory.Version);
+        if (!ReferenceEquals(cached.Table, table) || cached.DirectoryVersion != version)
+        {
+            var members = table
+                .Replicas.Keys.Where(peer => peer != self && directory.IsTrusted(peer.ToString()))
+                .Order()
+                .Select(peer => new RingMember(peer, null))
+                .ToList();
+            _trusted = cached = new TrustedRing(table, version, members.SequenceEqual(cached.Ring.Members) ? cached.Ring : PlacementRing.Create(members));
+        }
+
+        return cached.Ring;
+    }
+
+    private sealed record TrustedRing(ReplicaTable Table, long DirectoryVersion, PlacementRing Ring);
 }

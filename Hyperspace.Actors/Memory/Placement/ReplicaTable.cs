@@ -23,6 +23,9 @@ internal sealed record ReplicaPeer(PeerId Peer, string? Range, HybridTime Announ
     /// </summary>
     public string? VerifiedRange { get; init; }
 
+    /// <summary>A number that changes when the peer restarts. A restarted peer may have lost records.</summary>
+    public ulong Incarnation { get; init; }
+
     /// <summary>Returns the summary of the peer's records for a vnode.</summary>
     public VnodeContent GetContent(int vnode) => Vnodes.GetValueOrDefault(vnode);
 }
@@ -31,7 +34,7 @@ internal sealed record ReplicaPeer(PeerId Peer, string? Range, HybridTime Announ
 /// <param name="Replicas">The replica peers, by peer id.</param>
 internal sealed record ReplicaTable(ImmutableDictionary<PeerId, ReplicaPeer> Replicas)
 {
-    // Identities are free to create, so a full table rejects new peers instead of evicting existing peers.
+    // Identities are free to create, so a full table rejects new strangers instead of evicting existing peers.
     private const int MaxReplicaPeers = 4096;
 
     /// <summary>The table with no replica peers.</summary>
@@ -40,14 +43,14 @@ internal sealed record ReplicaTable(ImmutableDictionary<PeerId, ReplicaPeer> Rep
     /// <summary>
     /// Returns the table updated with a peer's announcement. The announcement is ignored if the table already has a newer one from the same peer.
     /// </summary>
-    public ReplicaTable With(ReplicaPeer announced)
+    public ReplicaTable With(ReplicaPeer announced, bool isTrusted = false)
     {
         if (Replicas.TryGetValue(announced.Peer, out var known) && known.Announced.CompareTo(announced.Announced) >= 0)
         {
             return this;
         }
 
-        return known is null && Replicas.Count >= MaxReplicaPeers
+        return known is null && !isTrusted && Replicas.Count >= MaxReplicaPeers
             ? this
             : new ReplicaTable(Replicas.SetItem(announced.Peer, announced with { VerifiedRange = known?.VerifiedRange }));
     }

@@ -7,7 +7,11 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="Vnode">The hosted vnode that the change applies to, or null for this peer's own records, which are stored regardless of placement.</param>
 /// <param name="Added">The records to add.</param>
 /// <param name="Removed">The ids of the notes to delete.</param>
-internal sealed record MemoryChange(int? Vnode, IReadOnlyList<SignedEnvelope> Added, IReadOnlyList<string> Removed);
+internal sealed record MemoryChange(int? Vnode, IReadOnlyList<SignedEnvelope> Added, IReadOnlyList<string> Removed)
+{
+    /// <summary>The ids of this peer's own deleted notes, by the vnode of their replicas.</summary>
+    public ILookup<int, string> RemovedByVnode { get; init; } = Enumerable.Empty<string>().ToLookup(_ => 0);
+}
 
 /// <summary>Extra storage space that this peer grants to one author of notes, in addition to the free quota.</summary>
 /// <param name="Author">The author's peer id.</param>
@@ -40,8 +44,8 @@ internal interface INoteStore
     /// </summary>
     IReadOnlyDictionary<string, SignedEnvelope> Find(IEnumerable<(int Vnode, string Id)> records, int maxBytes);
 
-    /// <summary>Returns how many bytes each author uses in each vnode (storage partition) that this peer hosts.</summary>
-    IReadOnlyList<(int Vnode, string Author, long Bytes)> GetUsage();
+    /// <summary>Returns the storage that each author uses in each vnode (storage partition) that this peer hosts.</summary>
+    IReadOnlyList<(int Vnode, string Author, StorageUsage Usage)> GetUsage();
 
     /// <summary>
     /// Returns one page, about 256 KiB, of the records that this peer stores for an author. The records are ordered by vnode (storage partition) and then by
@@ -57,7 +61,4 @@ internal interface INoteStore
 
     /// <summary>Returns the stored quota grants, some of which may have expired.</summary>
     IReadOnlyList<StorageGrant> GetGrants();
-
-    /// <summary>Deletes all records of a vnode (a storage partition) that has moved to other peers.</summary>
-    Task DropAsync(int vnode);
 }

@@ -1,9 +1,29 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Records;
+
+/// <summary>The way in which a record reaches other peers.</summary>
+internal enum RecordRoute
+{
+    /// <summary>A public note, or its deletion or replacement. The replicas on the ring announce it, synchronize it and serve it to every peer.</summary>
+    Ring,
+
+    /// <summary>An encrypted note. Its author sends it to trusted peers, and to strangers only if there are too few. Replicas do not pass it on.</summary>
+    Encrypted,
+
+    /// <summary>A note that was shared before notes had an audience. It is sent and served only to trusted peers.</summary>
+    Legacy,
+
+    /// <summary>The deletion or replacement of an encrypted or legacy note. It goes to every trusted peer that may have the note.</summary>
+    Amendment,
+
+    /// <summary>A circle note, or its deletion or replacement. It travels only as a circle record.</summary>
+    Circle,
+}
 
 /// <summary>
 /// A verified record in the note store that is distributed across peers. A record contains a note, deletes notes, or marks a note as replaced.
@@ -17,6 +37,9 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
 
     /// <summary>The envelope's id.</summary>
     public string Id => Envelope.Id;
+
+    /// <summary>The way in which the record reaches other peers.</summary>
+    public required RecordRoute Route { get; init; }
 
     /// <summary>
     /// Verifies and parses an untrusted envelope. Returns null and a reason if the envelope is not a memory record or exceeds a limit. The timestamp is not
@@ -61,8 +84,11 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         item.Scope.Length == MemoryScope.KeyBytes
         && item.ExpiresMs <= MaxMilliseconds
         && item.Seq > 0
-        && (item.Open is { } open ? IsValid(open) : item.Sealed.Length > 0)
+        && (item.Open is { } open ? IsValid(open) : item.Sealed.Length > 0 && !item.Published)
             ? new ItemRecord(envelope, GetScope(envelope, item.Scope), item)
+            {
+                Route = GetRoute(envelope, item.Published, item.Open is null ? RecordRoute.Encrypted : RecordRoute.Legacy),
+            }
             : null;
 
     private static ForgetRecord? ReadForget(SignedEnvelope envelope, MemoryForget forget) =>
@@ -71,11 +97,17 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         && (forget.Ids.Count > 0 || forget.ThroughSeq > 0)
         && forget.Ids.All(id => id.Length == 32)
             ? new ForgetRecord(envelope, GetScope(envelope, forget.Scope), [.. forget.Ids.Select(Hex)], forget.ThroughSeq)
+            {
+                Route = GetRoute(envelope, forget.Published, RecordRoute.Amendment),
+            }
             : null;
 
     private static ReplacementRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace) =>
         replace.Scope.Length == MemoryScope.KeyBytes && replace.Id.Length == 32 && NoteId.Parse(replace.By) is not null
             ? new ReplacementRecord(envelope, GetScope(envelope, replace.Scope), Hex(replace.Id), replace.By)
+            {
+                Route = GetRoute(envelope, replace.Published, RecordRoute.Amendment),
+            }
             : null;
 
     private static bool IsValid(MemoryContent content) =>
@@ -85,6 +117,11 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         && content.Tags.Count <= MemoryLimits.MaxTags
         && content.Tags.All(tag => tag.Length <= MemoryLimits.MaxNameLength);
 
+    private static RecordRoute GetRoute(SignedEnvelope envelope, bool isPublished, RecordRoute unpublished) =>
+        !envelope.Audience.IsPublic ? RecordRoute.Circle
+        : isPublished ? RecordRoute.Ring
+        : unpublished;
+
     private static MemoryScope GetScope(SignedEnvelope envelope, ByteString key) => new(envelope.Author.ToString(), Hex(key));
 
     private static string Hex(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);
@@ -93,6 +130,9 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
 /// <summary>A record that contains a note.</summary>
 internal sealed record ItemRecord(SignedEnvelope Envelope, MemoryScope Scope, MemoryItem Item) : MemoryRecord(Envelope, Scope)
 {
+    /// <summary>The peers that can read the note.</summary>
+    public Audience Audience => Item.Open is null ? Audience.Private : Envelope.Audience;
+
     /// <summary>Returns whether the note has expired at the given time.</summary>
     public bool IsExpired(DateTimeOffset now) => Item.ExpiresMs != 0 && Item.ExpiresMs <= (ulong)now.ToUnixTimeMilliseconds();
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Memory.Records;
@@ -16,16 +17,17 @@ internal readonly record struct MemoryScope(string Author, string Key)
     /// <summary>The size of a scope key, in bytes.</summary>
     public const int KeyBytes = 16;
 
-    private static readonly byte[] Domain = Encoding.ASCII.GetBytes("hyperspace-memory-scope:1");
+    private static readonly byte[] Domain = Encoding.ASCII.GetBytes("hyperspace-memory-scope:2");
 
     /// <summary>The vnode that stores the scope's notes.</summary>
     public int Vnode => GetVnode(Convert.FromHexString(Key));
 
-    /// <summary>
-    /// Returns the scope under which a session's shared notes are stored together. Any peer can derive this scope from the author and session id.
-    /// </summary>
-    public static MemoryScope ForSharedNotes(string author, SessionId session) =>
-        new(author, Convert.ToHexStringLower(SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes(author + "\n" + session.Value)]), 0, KeyBytes));
+    /// <summary>Returns the scope under which a session's notes for one circle, or for the public, are stored together.</summary>
+    public static MemoryScope ForSharedNotes(string author, SessionId session, Audience audience) =>
+        new(
+            author,
+            Convert.ToHexStringLower(SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes($"{author}\n{audience.Value}\n{session.Value}")]), 0, KeyBytes)
+        );
 
     /// <summary>Returns the vnode for a scope key.</summary>
     public static int GetVnode(ReadOnlySpan<byte> key) => (int)(BinaryPrimitives.ReadUInt64BigEndian(key) % MemoryLimits.VnodeCount);

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Records;
@@ -36,17 +37,35 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
     /// <summary>The number of records.</summary>
     public int Count => _records.Count;
 
-    /// <summary>The sum of the first 8 bytes of every record id. Equal sets have equal fingerprints.</summary>
+    /// <summary>The number of published records, which are the records with the route <see cref="RecordRoute.Ring"/>.</summary>
+    public int PublishedCount { get; private set; }
+
+    /// <summary>The sum of the first 8 bytes of every published record's id. Equal sets have equal fingerprints.</summary>
     public ulong Fingerprint { get; private set; }
 
-    /// <summary>The ids of all records.</summary>
-    public IdSet Ids => _ids ??= IdSet.Create(_records.Keys.Select(Convert.FromHexString));
+    /// <summary>The ids of the published records.</summary>
+    public IdSet Ids => _ids ??= IdSet.Create(Published.Select(record => Convert.FromHexString(record.Id)));
+
+    /// <summary>The id, the author and the size in bytes of each published record.</summary>
+    public IEnumerable<(string Id, string Author, int Bytes)> Published =>
+        _records.Where(record => record.Value.IsPublished).Select(record => (record.Key, record.Value.Author, record.Value.Bytes));
 
     /// <summary>The notes, in no particular order.</summary>
     public IEnumerable<NoteInfo> Notes => _records.Values.Select(stored => stored.Note).OfType<NoteInfo>();
 
     /// <summary>Returns whether the set contains a record.</summary>
     public bool Contains(string id) => _records.ContainsKey(id);
+
+    /// <summary>Returns whether the set contains a record that every peer may receive.</summary>
+    public bool IsPublished(string id) => _records.GetValueOrDefault(id) is { IsPublished: true };
+
+    /// <summary>Returns the notes in the set that a tombstone deletes.</summary>
+    public IEnumerable<NoteInfo> FindDeleted(ForgetRecord forget) =>
+        forget
+            .Ids.Select(Find)
+            .OfType<NoteInfo>()
+            .Union(forget.ThroughSeq > 0 ? Notes.Where(note => note.Scope == forget.Scope && note.Seq <= forget.ThroughSeq) : [])
+            .Where(note => note.Scope == forget.Scope);
 
     /// <summary>Returns a note, or null if it does not exist or was deleted.</summary>
     public NoteInfo? Find(string id) => _records.GetValueOrDefault(id)?.Note;
@@ -61,10 +80,10 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
     }
 
     /// <summary>Searches the notes that match a filter. Use this method only if the set has its own full-text index.</summary>
-    public RecallResult Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit)
+    public RecallResult Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit, Func<NoteInfo, bool>? isVisible = null)
     {
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
-        var result = index.Search(terms, note => note.Matches(filter, nowMs), limit);
+        var result = index.Search(terms, note => note.Matches(filter, nowMs) && isVisible?.Invoke(note) != false, limit);
         return result with { Candidates = [.. result.Candidates.Select(candidate => candidate with { ReplacedBy = GetReplacementId(candidate.Note!) })] };
     }
 
@@ -143,8 +162,7 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
                 tombstones.ThroughSeq = Math.Max(tombstones.ThroughSeq, forget.ThroughSeq);
                 tombstones.GetLastSeq = Math.Max(tombstones.GetLastSeq, forget.ThroughSeq);
                 Store(forget, null);
-                var named = forget.ThroughSeq > 0 ? Notes : forget.Ids.Select(Find).OfType<NoteInfo>();
-                var deleted = named.Where(note => note.Scope == forget.Scope && tombstones.IsDeleted(note.Id, note.Seq)).ToList();
+                var deleted = FindDeleted(forget).ToList();
                 deleted.ForEach(note => RemoveLocked(note.Id));
                 return new MemorySetAddResult(IsNew: true, deleted);
             case ReplacementRecord replacement:
@@ -158,22 +176,27 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
 
     private bool RemoveLocked(string id)
     {
-        if (!_records.Remove(id))
+        if (!_records.Remove(id, out var removed))
         {
             return false;
         }
 
         index.Remove(id);
-        Fingerprint -= GetFingerprintPart(id);
-        _ids = null;
+        if (removed.IsPublished)
+        {
+            (PublishedCount, Fingerprint, _ids) = (PublishedCount - 1, Fingerprint - GetFingerprintPart(id), null);
+        }
+
         return true;
     }
 
     private void Store(MemoryRecord record, NoteInfo? note)
     {
-        _records.Add(record.Id, new StoredRecord(note));
-        Fingerprint += GetFingerprintPart(record.Id);
-        _ids = null;
+        _records.Add(record.Id, new StoredRecord(note, record.Scope.Author, record.Envelope.Bytes.Length, record.Route == RecordRoute.Ring));
+        if (record.Route == RecordRoute.Ring)
+        {
+            (PublishedCount, Fingerprint, _ids) = (PublishedCount + 1, Fingerprint + GetFingerprintPart(record.Id), null);
+        }
     }
 
     private ScopeTombstones GetTombstones(MemoryScope scope)
@@ -188,7 +211,7 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
 
     private static ulong GetFingerprintPart(string id) => BinaryPrimitives.ReadUInt64BigEndian(Convert.FromHexString(id.AsSpan(0, 16)));
 
-    private sealed record StoredRecord(NoteInfo? Note);
+    private sealed record StoredRecord(NoteInfo? Note, string Author, int Bytes, bool IsPublished);
 
     private sealed class ScopeTombstones
     {
@@ -198,9 +221,7 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
 
         public ulong GetLastSeq { get; set; }
 
-        public bool IsDeleted(ItemRecord item) => IsDeleted(item.Id, item.Item.Seq);
-
-        public bool IsDeleted(string id, ulong seq) => seq <= ThroughSeq || Ids.Contains(id);
+        public bool IsDeleted(ItemRecord item) => item.Item.Seq <= ThroughSeq || Ids.Contains(item.Id);
     }
 }
 
@@ -219,6 +240,12 @@ internal sealed record NoteInfo
     public ulong ExpiresMs { get; init; }
 
     public int Bytes { get; init; }
+
+    /// <summary>The peers that can read the note.</summary>
+    public Audience Audience { get; init; } = Audience.Private;
+
+    /// <summary>Whether the note may be served to strangers.</summary>
+    public bool IsPublished { get; init; }
 
     /// <summary>Whether this peer can read the note's content.</summary>
     public bool IsReadable { get; init; }
@@ -241,6 +268,8 @@ internal sealed record NoteInfo
             WallMs = record.Envelope.Time.WallMs,
             ExpiresMs = record.Item.ExpiresMs,
             Bytes = record.Envelope.Bytes.Length,
+            Audience = record.Audience,
+            IsPublished = record.Route == RecordRoute.Ring,
             IsReadable = content is not null,
             Session = NoteFilter.HashName(content?.SessionId ?? ""),
             Tags = content is null || content.Tags.Count == 0 ? [] : [.. content.Tags.Select(NoteFilter.HashName)],
@@ -255,7 +284,7 @@ internal sealed record NoteInfo
         && filter.Tags.All(Tags.Contains);
 }
 
-/// <summary>The criteria that notes must match. Session ids and tags are hashed, because the filter is sent to other peers.</summary>
+/// <summary>The criteria that notes must match. Session ids and tags are hashed, because the filter is sent to trusted peers.</summary>
 /// <param name="Session">The hash of the required session id, or 0 for any session.</param>
 /// <param name="Tags">The hashes of the tags that a note must all have.</param>
 /// <param name="SinceMs">The inclusive start time, in Unix milliseconds.</param>

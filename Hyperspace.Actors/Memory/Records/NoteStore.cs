@@ -17,6 +17,9 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     /// <summary>The name of the database file in the data directory.</summary>
     public const string FileName = "memory.db";
 
+    /// <summary>The maximum size of the write-ahead log while no write is pending, in bytes.</summary>
+    public const int MaxIdleLogBytes = 512 * 1024;
+
     private const int LocalVnode = -1;
     private const int MaxWritesPerCommit = 512;
     private const int MaxPageBytes = 256 * 1024;
@@ -37,6 +40,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     private readonly SqliteConnection _reader;
     private readonly SqliteCommand _find;
     private readonly Lock _readLock = new();
+    private readonly string _logPath;
     private readonly Task _writeLoop;
     private readonly StoreOutboxWriter? _rowWriter;
     private SqliteTransaction? _transaction;
@@ -46,6 +50,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     public NoteStore(string directory, Func<StoreOutboxWriter>? createRowWriter = null)
     {
         var path = Path.Combine(directory, FileName);
+        _logPath = path + "-wal";
         _rowWriter = createRowWriter?.Invoke();
         _writer = Shared.Open(path);
         _rowWriter?.CaptureChanges(_writer);
@@ -68,9 +73,6 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
 
     /// <inheritdoc/>
     public Task WriteAsync(MemoryChange change) => PersistAsync(() => Write(change));
-
-    /// <inheritdoc/>
-    public Task DropAsync(int vnode) => PersistAsync(() => _writer.Execute("DELETE FROM records WHERE vnode = $vnode", ("$vnode", vnode)));
 
     /// <inheritdoc/>
     public async Task GrantAsync(StorageGrant grant, DateTimeOffset now)
@@ -171,19 +173,19 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<(int Vnode, string Author, long Bytes)> GetUsage()
+    public IReadOnlyList<(int Vnode, string Author, StorageUsage Usage)> GetUsage()
     {
         lock (_readLock)
         {
             using var command = _reader.Command(
-                "SELECT vnode, author, sum(length(bytes)) FROM records WHERE vnode <> $own GROUP BY vnode, author",
+                "SELECT vnode, author, length(bytes), count(*) FROM records WHERE vnode <> $own GROUP BY 1, 2, 3",
                 ("$own", LocalVnode)
             );
             using var reader = command.ExecuteReader();
-            var usage = new List<(int, string, long)>();
+            var usage = new List<(int, string, StorageUsage)>();
             while (reader.Read())
             {
-                usage.Add((reader.GetInt32(0), reader.GetString(1), reader.GetInt64(2)));
+                usage.Add((reader.GetInt32(0), reader.GetString(1), StorageUsage.Of(reader.GetInt32(2), reader.GetInt64(3))));
             }
 
             return usage;
@@ -303,6 +305,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
                 batch.ForEach(work => work.Write());
                 transaction.Commit();
                 batch.ForEach(work => work.Done.SetResult());
+                TruncateLog();
             }
             catch (SqliteException e)
             {
@@ -310,6 +313,22 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
             }
 
             batch.Clear();
+        }
+    }
+
+    // SQLite never shrinks the log, which would double the disk space that strangers can occupy. A long read, such as a backup, must not delay writes.
+    private void TruncateLog()
+    {
+        if (!_work.Reader.TryPeek(out _) && new FileInfo(_logPath) is { Exists: true, Length: > MaxIdleLogBytes })
+        {
+            try
+            {
+                _writer.Execute("PRAGMA busy_timeout=20; PRAGMA wal_checkpoint(TRUNCATE)");
+            }
+            finally
+            {
+                _writer.Execute(SqliteJournals.BusyTimeoutPragma);
+            }
         }
     }
 

@@ -84,6 +84,23 @@ internal sealed partial class MemoryIndex
         }
     }
 
+    /// <summary>Returns the notes that contain terms with the given hash prefixes. Notes with more and rarer prefixes come first, then shorter notes.</summary>
+    public IReadOnlyList<NoteInfo> FindByPrefixes(IEnumerable<uint> prefixes, QueriedVnodes vnodes, Func<NoteInfo, bool> filter, int limit)
+    {
+        lock (_gate)
+        {
+            var scores = new Dictionary<int, double>();
+            foreach (var (first, last) in prefixes.Select(PrefixSearch.GetTermRange))
+            {
+                var found = _postings.GetItems(first, last).Where(number => vnodes.IsSearched(_vnodes[number]) && filter(_notes[number]!)).ToList();
+                var rarity = Math.Log(1 + ((double)_numbers.Count / Math.Max(1, found.Count)));
+                found.ForEach(number => scores[number] = scores.GetValueOrDefault(number) + rarity);
+            }
+
+            return [.. scores.OrderByDescending(note => note.Value).ThenBy(note => _entries[note.Key].Length).Take(limit).Select(note => _notes[note.Key]!)];
+        }
+    }
+
     private (DocumentCounts Notes, DocumentCounts Scopes) GetCounts(Func<int, bool> includeVnode, int terms)
     {
         var sum = new Totals();

@@ -31,7 +31,7 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
     private readonly Queue<string> _cacheOrder = new();
     private int _pendingCount;
 
-    /// <summary>Whether private notes may be embedded. This requires a local model, because private notes must not leave this machine.</summary>
+    /// <summary>Whether private notes and circle notes may be embedded. This requires a local model.</summary>
     public bool CanEmbedPrivateNotes => model.IsLocal;
 
     /// <summary>Reranks notes by keyword score and semantic similarity.</summary>
@@ -84,7 +84,7 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
                 return known;
             }
 
-            if ((!note.Shared && !CanEmbedPrivateNotes) || _pendingCount >= MaxPendingNotes)
+            if ((!note.Audience.IsPublic && !CanEmbedPrivateNotes) || _pendingCount >= MaxPendingNotes)
             {
                 return Task.FromResult<IReadOnlyList<float[]?>>([]);
             }

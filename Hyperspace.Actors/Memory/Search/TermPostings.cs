@@ -117,6 +117,21 @@ internal sealed class TermPostings
         return found;
     }
 
+    /// <summary>Returns the items that contain any term from <paramref name="first"/> to <paramref name="last"/>, inclusive.</summary>
+    public HashSet<int> GetItems(uint first, uint last)
+    {
+        var items = _buffer.Where(posting => posting >> 32 >= first && posting >> 32 <= last).Select(GetItem).ToHashSet();
+        foreach (var segment in _segments)
+        {
+            for (var at = ~segment.AsSpan().BinarySearch((ulong)first << 32); at < segment.Length && segment[at] >> 32 <= last; at++)
+            {
+                items.Add(GetItem(segment[at]));
+            }
+        }
+
+        return items;
+    }
+
     private static IEnumerable<ulong> Renumbered(IEnumerable<ulong> postings, int[] numbers) =>
         postings
             .Where(posting => numbers[GetItem(posting)] >= 0)

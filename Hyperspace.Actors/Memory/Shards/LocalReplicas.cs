@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Contracts.Wire;
@@ -24,10 +25,14 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
     /// <summary>Makes the records of one vnode (a storage partition) available to searches, after its actor has loaded them.</summary>
     public void Open(int vnode, MemorySet records) => Volatile.Write(ref _records[vnode], records);
 
+    /// <summary>Returns the number of records that this peer stores for a vnode.</summary>
+    public int CountRecords(int vnode) => Volatile.Read(ref _records[vnode])?.Count ?? 0;
+
     /// <summary>Searches the notes that this peer hosts and returns the best matches as a reply message.</summary>
     /// <param name="request">The search request.</param>
+    /// <param name="isTrusted">Whether the caller is trusted. A stranger finds only published notes.</param>
     /// <param name="cancellationToken">A token that is canceled when the caller stops waiting.</param>
-    public MemoryRecallReply Search(MemoryRecallRequest request, CancellationToken cancellationToken)
+    public MemoryRecallReply Search(MemoryRecallRequest request, bool isTrusted, CancellationToken cancellationToken)
     {
         var nowMs = (ulong)time.GetUtcNow().ToUnixTimeMilliseconds();
         var filter = new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs);
@@ -37,16 +42,42 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
                 .Uncounted.Select(vnode => (int)vnode)
                 .Where((vnode, i) => i >= request.Searched.Count || Volatile.Read(ref _records[vnode])?.Fingerprint != request.Searched[i])
         );
-        var result = Index.Search(request.Terms, vnodes, note => note.Matches(filter, nowMs), (int)request.Limit, cancellationToken);
+        bool IsVisible(NoteInfo note) => (isTrusted || note.IsPublished) && note.Matches(filter, nowMs);
+
+        if (request.Prefixes.Count > 0)
+        {
+            return CreatePrefixReply(Index.FindByPrefixes(request.Prefixes, vnodes, IsVisible, (int)request.Limit));
+        }
+
+        // The counts include the words of notes that a stranger must not find.
+        var result = Index.Search(request.Terms, vnodes, IsVisible, (int)request.Limit, cancellationToken);
+        result = isTrusted ? result : result.WithoutCounts(request.Terms.Count);
         var reply = new MemoryRecallReply { Items = RecallWire.Write(result.Items), Scopes = RecallWire.Write(result.Scopes) };
         var enclosed = request.Enclosed == 0 ? result.Candidates.Count : (int)Math.Min(request.Enclosed, (uint)result.Candidates.Count);
         var envelopes = store.Find(result.Candidates.Take(enclosed).Select(candidate => (candidate.Note!.Scope.Vnode, candidate.Id)), MaxReplyBytes);
         foreach (var candidate in result.Candidates.Where((candidate, i) => i >= enclosed || envelopes.ContainsKey(candidate.Id)))
         {
-            var replacedBy = Volatile.Read(ref _records[candidate.Note!.Scope.Vnode])?.GetReplacementId(candidate.Note);
-            reply.Candidates.Add(RecallWire.Write(candidate with { ReplacedBy = replacedBy }, envelopes.GetValueOrDefault(candidate.Id)));
+            reply.Candidates.Add(
+                RecallWire.Write(candidate with { ReplacedBy = GetReplacementId(candidate.Note!) }, envelopes.GetValueOrDefault(candidate.Id))
+            );
         }
 
         return reply;
     }
+
+    private MemoryRecallReply CreatePrefixReply(IReadOnlyList<NoteInfo> notes)
+    {
+        var envelopes = store.Find(notes.Select(note => (note.Scope.Vnode, note.Id)), PrefixSearch.MaxReplyBytes);
+        var candidates = notes
+            .Where(note => envelopes.ContainsKey(note.Id))
+            .Select(note => new MemoryCandidate
+            {
+                Id = ByteString.CopyFrom(Convert.FromHexString(note.Id)),
+                Envelope = UnsafeByteOperations.UnsafeWrap(envelopes[note.Id].Bytes),
+                ReplacedBy = GetReplacementId(note) ?? "",
+            });
+        return new MemoryRecallReply { Candidates = { candidates } };
+    }
+
+    private string? GetReplacementId(NoteInfo note) => Volatile.Read(ref _records[note.Scope.Vnode])?.GetReplacementId(note);
 }

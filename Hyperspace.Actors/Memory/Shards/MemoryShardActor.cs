@@ -21,20 +21,29 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromHours(1);
 
+    // A tombstone can be this much larger on disk than the shortest note.
+    private const int MaxTombstoneExcess = 64;
+
     private readonly int _vnode;
     private readonly MemoryServices _services;
-    private MemorySet _records;
+    private readonly StorageQuota _quota;
+    private readonly MemorySet _records;
     private readonly SyncSchedule _schedule = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly IActorRef _writeFailures;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    public MemoryShardActor(int vnode, MemoryServices services)
+    public MemoryShardActor(int vnode, MemoryServices services, StorageQuota quota)
     {
-        (_vnode, _services, _writeFailures) = (vnode, services, Self);
-        _records = ResetRecords();
+        (_vnode, _services, _quota, _writeFailures) = (vnode, services, quota, Self);
+
+        // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.
+        services.LocalReplicas.Index.Clear(vnode);
+        _records = new MemorySet(services.Tokenizer, item => item.Item.Open, services.LocalReplicas.Index);
         Receive<ShardMessages.Put>(OnPut);
-        Receive<ShardMessages.Compare>(compare => Sender.Tell(SetReconciliation.CreateReply(compare.Request, _records.Ids, Find)));
+        Receive<ShardMessages.Compare>(compare =>
+            Sender.Tell(SetReconciliation.CreateReply(compare.Request, _records.Ids, (ids, maxBytes) => Find(ids, maxBytes, compare.IsTrusted)))
+        );
         Receive<ShardMessages.FindMissing>(missing =>
             Sender.Tell(new MemoryMissingReply { Ids = { missing.Request.Ids.Where(id => !_records.Contains(Convert.ToHexStringLower(id.Span))) } })
         );
@@ -46,23 +55,17 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         Receive<Pulled>(OnPulled);
         Receive<ShardMessages.Drop>(drop =>
         {
-            if (drop.Content != Content)
+            // The records may have changed since the drop was requested.
+            if (drop.Content == Content)
             {
-                // The records changed after the drop was requested.
-                return;
+                Remove([.. _records.Published]);
             }
-
-            var freedBytes = _records.Notes.Select(note => (note.Scope.Author, -(long)note.Bytes)).ToList();
-            _records = ResetRecords();
-            _services.LocalReplicas.Open(_vnode, _records);
-            ReplyAfterWrite(services.Store.DropAsync(_vnode), ActorRefs.Nobody);
-            NotifyContentChanged(freedBytes);
         });
         Receive<ExpiryDue>(_ => Expire());
         Receive<WriteFailed>(failed => throw new IOException($"Failed to write storage partition {_vnode}; reloading it.", failed.Cause));
     }
 
-    private VnodeContent Content => new(_records.Count, _records.Fingerprint);
+    private VnodeContent Content => new(_records.PublishedCount, _records.Fingerprint);
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -70,7 +73,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
     {
         _records.Load([.. _services.Store.Load(_vnode).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>()]);
         _services.LocalReplicas.Open(_vnode, _records);
-        NotifyContentChanged([]);
+        Context.Parent.Tell(new ShardMessages.Changed(_vnode, Content, HasChanged: false));
         Timers.StartPeriodicTimer(nameof(ExpiryDue), ExpiryDue.Instance, TimeSpan.Zero, ExpiryInterval);
     }
 
@@ -82,47 +85,69 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 
     private void OnPut(ShardMessages.Put put)
     {
-        var (added, removed, now) = (new List<SignedEnvelope>(), new List<NoteInfo>(), _services.Time.GetUtcNow());
-        foreach (var record in put.Records.Where(record => record is not ItemRecord item || !item.IsExpired(now)))
+        var (added, removed, now, before) = (new List<SignedEnvelope>(), new List<string>(), _services.Time.GetUtcNow(), Content);
+        var groups = put
+            .Records.Where(record => !_records.Contains(record.Id) && (record is not ItemRecord item || !(item.IsExpired(now) || _records.HasForgotten(item))))
+            .GroupBy(record => (record.Scope.Author, AreNotes: record is ItemRecord));
+        Refusal? refusal = null;
+
+        // Deletions come first, because they free quota.
+        foreach (var records in groups.OrderBy(group => group.Key.AreNotes))
         {
-            var addition = _records.Add(record);
-            removed.AddRange(addition.Removed);
-            if (addition.IsNew)
+            var deleted = records.OfType<ForgetRecord>().SelectMany(_records.FindDeleted).Distinct().ToList();
+            var change = StorageUsage.Of(records.Select(record => record.Envelope.Bytes.Length)) - StorageUsage.Of(deleted.Select(note => note.Bytes));
+
+            // An author can always delete notes, even if a quota is exceeded.
+            if (change.DiskBytes <= MaxTombstoneExcess * deleted.Count)
             {
-                added.Add(record.Envelope);
+                _quota.Add(records.Key.Author, change);
             }
+            else if (_quota.Reserve(records.Key.Author, change, records.Key.AreNotes, now) is { } exceeded)
+            {
+                refusal ??= exceeded;
+                continue;
+            }
+
+            var isNew = records.ToLookup(record => _records.Add(record).IsNew, record => record.Envelope);
+            _quota.Add(records.Key.Author, -StorageUsage.Of(isNew[false].Select(envelope => envelope.Bytes.Length)));
+            added.AddRange(isNew[true]);
+            removed.AddRange(deleted.Select(note => note.Id));
         }
 
-        // Update the quota before replying, so that the author's next note is checked against the new usage.
-        if (added.Count + removed.Count > 0)
-        {
-            NotifyContentChanged(
-                added
-                    .Select(envelope => (Author: envelope.Author.ToString(), Bytes: (long)envelope.Bytes.Length))
-                    .Concat(removed.Select(note => (note.Scope.Author, -(long)note.Bytes)))
-            );
-        }
+        NotifyIfChanged(before);
 
         // Write even if all records were already present. An earlier write of them may still be in flight, and writes complete in order.
-        ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, added, [.. removed.Select(note => note.Id)])), Sender);
+        ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, added, removed)), Sender, refusal);
     }
 
     /// <summary>Deletes expired notes.</summary>
     private void Expire()
     {
         var now = (ulong)_services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var expired = _records.Notes.Where(note => note.ExpiresMs != 0 && note.ExpiresMs <= now).ToList();
-        if (expired.Count > 0)
+        Remove([.. _records.Notes.Where(note => note.ExpiresMs != 0 && note.ExpiresMs <= now).Select(note => (note.Id, note.Scope.Author, note.Bytes))]);
+    }
+
+    private void Remove(IReadOnlyList<(string Id, string Author, int Bytes)> records)
+    {
+        if (records.Count == 0)
         {
-            expired.ForEach(note => _records.Remove(note.Id));
-            ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, [], [.. expired.Select(note => note.Id)])), ActorRefs.Nobody);
-            NotifyContentChanged(expired.Select(note => (note.Scope.Author, -(long)note.Bytes)));
+            return;
         }
+
+        var before = Content;
+        foreach (var (id, author, bytes) in records)
+        {
+            _records.Remove(id);
+            _quota.Add(author, -StorageUsage.Of(bytes, 1));
+        }
+
+        ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, [], [.. records.Select(record => record.Id)])), ActorRefs.Nobody);
+        NotifyIfChanged(before);
     }
 
     /// <summary>Replies to the caller once a write has completed. Until then, the change exists in memory but not yet on disk.</summary>
-    private void ReplyAfterWrite(Task write, IActorRef caller) =>
-        AwaitWriteAsync(write)
+    private void ReplyAfterWrite(Task write, IActorRef caller, Refusal? refusal = null) =>
+        AwaitWriteAsync(write, refusal)
             .PipeTo(caller, Self, failure: e =>
             {
                 if (e is DatabaseException)
@@ -135,19 +160,13 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                 return new Refusal(ErrorCodes.JournalFailed, "The peer that hosts the replica could not write to its disk.");
             });
 
-    // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.
-    private MemorySet ResetRecords()
-    {
-        _services.LocalReplicas.Index.Clear(_vnode);
-        return new MemorySet(_services.Tokenizer, item => item.Item.Open, _services.LocalReplicas.Index);
-    }
-
-    private (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxBytes)
+    private (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxBytes, bool isTrusted)
     {
         var (found, bytes) = (new List<SignedEnvelope>(), 0);
         for (var i = 0; i < ids.Count; i++)
         {
-            if (_services.Store.Find(_vnode, [Convert.ToHexStringLower(ids[i])]) is not [var envelope])
+            var id = Convert.ToHexStringLower(ids[i]);
+            if (!(isTrusted || _records.IsPublished(id)) || _services.Store.Find(_vnode, [id]) is not [var envelope])
             {
                 continue;
             }
@@ -182,7 +201,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                 var records = envelopes
                     .Select(bytes => MemoryRecord.Open(bytes, out _))
                     .OfType<MemoryRecord>()
-                    .Where(record => wasWanted(record.Id) && record.Scope.Vnode == _vnode)
+                    .Where(record => wasWanted(record.Id) && record.Scope.Vnode == _vnode && record.Route == RecordRoute.Ring)
                     .ToList();
                 return records.Count == 0
                     || await replicaHost.Ask<object>(new ShardMessages.Put(_vnode, records), MemoryServices.Timeout, cancellationToken).ConfigureAwait(false)
@@ -202,22 +221,19 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         PullNext();
     }
 
-    private static async Task<Akka.Done> AwaitWriteAsync(Task write)
+    private static async Task<object> AwaitWriteAsync(Task write, Refusal? refusal)
     {
         await write.ConfigureAwait(false);
-        return Akka.Done.Instance;
+        return (object?)refusal ?? Akka.Done.Instance;
     }
 
-    private void NotifyContentChanged(IEnumerable<(string Author, long Bytes)> changes) =>
-        Context.Parent.Tell(
-            new ShardMessages.Changed(
-                _vnode,
-                Content,
-                changes
-                    .GroupBy(change => change.Author)
-                    .ToDictionary(authorChanges => authorChanges.Key, authorChanges => authorChanges.Sum(change => change.Bytes))
-            )
-        );
+    private void NotifyIfChanged(VnodeContent before)
+    {
+        if (Content != before)
+        {
+            Context.Parent.Tell(new ShardMessages.Changed(_vnode, Content, HasChanged: true));
+        }
+    }
 
     private sealed record ExpiryDue
     {

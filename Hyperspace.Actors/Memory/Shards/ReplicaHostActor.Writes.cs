@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
-/// <summary>The part of the actor that enforces storage quotas and routes records to shards.</summary>
+/// <summary>The part of the actor that grants storage quotas and routes records to shards.</summary>
 internal sealed partial class ReplicaHostActor
 {
     private void RegisterShardHandlers()
@@ -22,7 +22,7 @@ internal sealed partial class ReplicaHostActor
         {
             if (granted.Failure is null)
             {
-                _quota.Add(granted.Grant, _services.Time.GetUtcNow());
+                _quota.Add(granted.Grant);
             }
 
             Sender.Tell(
@@ -53,12 +53,7 @@ internal sealed partial class ReplicaHostActor
         });
         Receive<ShardMessages.Changed>(changed =>
         {
-            _maintenance.Set(changed.Vnode, changed.Content, hasChanged: changed.Bytes.Count > 0, _services.Time.GetUtcNow());
-            foreach (var (author, delta) in changed.Bytes)
-            {
-                _quota.Add(author, delta);
-            }
-
+            _maintenance.Set(changed.Vnode, changed.Content, changed.HasChanged, _services.Time.GetUtcNow());
             if (!Timers.IsTimerActive(nameof(PublishDue)))
             {
                 Timers.StartSingleTimer(nameof(PublishDue), PublishDue.Instance, PublishDelay);
@@ -68,7 +63,9 @@ internal sealed partial class ReplicaHostActor
 
     private void OnPut(ShardMessages.Put put)
     {
-        if (!_services.HostsReplicas || !_ring.PreferenceList(put.Vnode).Contains(_services.LocalPeerId))
+        // The ring places only published records. The author chooses the replicas of all others.
+        var isPlacedByRing = put.Records.Any(record => record.Route == RecordRoute.Ring);
+        if (!_services.HostsReplicas || (isPlacedByRing && !_ring.PreferenceList(put.Vnode).Contains(_services.LocalPeerId)))
         {
             Sender.Tell(
                 new Refusal(
@@ -80,12 +77,6 @@ internal sealed partial class ReplicaHostActor
             return;
         }
 
-        if (_quota.CheckQuota(put.Records, _ring.Contains, _services.Time.GetUtcNow()) is { } refusal)
-        {
-            Sender.Tell(refusal);
-            return;
-        }
-
         GetOrCreateShard(put.Vnode).Forward(put);
     }
 
@@ -93,7 +84,7 @@ internal sealed partial class ReplicaHostActor
     {
         if (!_shards.TryGetValue(vnode, out var shard))
         {
-            _shards[vnode] = shard = Context.ActorOf(ActorProps.Create(() => new MemoryShardActor(vnode, _services)));
+            _shards[vnode] = shard = Context.ActorOf(ActorProps.Create(() => new MemoryShardActor(vnode, _services, _quota)));
 
             // A shard that fails to write restarts from disk. If it cannot read either, it stops until it is needed again.
             Context.WatchWith(shard, new ShardStopped(vnode));

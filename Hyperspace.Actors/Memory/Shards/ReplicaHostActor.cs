@@ -35,6 +35,7 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
     private readonly VnodeMaintenance _maintenance;
     private readonly StorageQuota _quota;
     private readonly ReplicaClient _replicaClient;
+    private readonly ulong _incarnation;
     private readonly Dictionary<int, IActorRef> _shards = [];
     private readonly Dictionary<PeerId, int> _announcementRetries = [];
     private readonly Dictionary<PeerId, ulong[]> _weights = [];
@@ -54,8 +55,9 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
         _replicaClient = new ReplicaClient(services.Rpc);
         (_maintenance, _quota) = (
             new VnodeMaintenance(services.LocalPeerId, services.Random),
-            new StorageQuota(services.LocalPeerId.ToString(), services.Options)
+            new StorageQuota(services.LocalPeerId.ToString(), services.Options, services.Directory)
         );
+        _incarnation = (ulong)services.Random.NextInt64();
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<ShardStopped>(stopped => _shards.Remove(stopped.Vnode));
         RegisterPeerHandlers();
@@ -66,11 +68,11 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        _services.Store.GetGrants().ToList().ForEach(grant => _quota.Add(grant, _services.Time.GetUtcNow()));
+        _services.Store.GetGrants().ToList().ForEach(_quota.Add);
         LoadUptimes();
-        foreach (var (vnode, author, bytes) in _services.Store.GetUsage())
+        foreach (var (vnode, author, usage) in _services.Store.GetUsage())
         {
-            _quota.Add(author, bytes);
+            _quota.Add(author, usage);
             GetOrCreateShard(vnode);
         }
 
@@ -137,7 +139,7 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
         }
 
         var before = _table;
-        _table = announcement.IsLeaving ? _table.Without(replica.Peer) : _table.With(replica);
+        _table = announcement.IsLeaving ? _table.Without(replica.Peer) : _table.With(replica, _services.IsTrusted(replica.Peer));
         if (ReferenceEquals(before, _table))
         {
             return;
@@ -188,11 +190,11 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
 
     /// <summary>
     /// Asks another replica for the records that this peer should store but lacks. Does nothing while the set of hosting peers is changing. Otherwise, a peer
-    /// that has just joined and knows only one other peer would conclude that it must store everything.
+    /// that has just joined and knows only one other peer would conclude that it must store everything. Strangers are not asked while their quota is full.
     /// </summary>
     private void PullFrom(ReplicaPeer replica)
     {
-        if (Timers.IsTimerActive(nameof(FetchDue)))
+        if (Timers.IsTimerActive(nameof(FetchDue)) || !(_services.IsTrusted(replica.Peer) || _quota.HasSpaceForStrangers(_services.Time.GetUtcNow())))
         {
             return;
         }
@@ -274,7 +276,7 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
 
     private byte[] CreateAnnouncement(bool isLeaving) =>
         ReplicaAnnouncements
-            .Seal(_services.Identity, _maintenance.Contents, _services.Network.ListenAddresses, _services.Clock.Next(), isLeaving)
+            .Seal(_services.Identity, _maintenance.Contents, _services.Network.ListenAddresses, _services.Clock.Next(), isLeaving, _incarnation)
             .Bytes.ToArray();
 
     private void PublishPlacement() =>

@@ -15,8 +15,9 @@ internal static class ShardMessages
 
     /// <summary>
     /// A message that compares this peer's copy of a vnode (a storage partition) with a neighbor's copy. The reply is <see cref="SetSyncReply"/>.
+    /// Only a trusted neighbor can request records that are not published.
     /// </summary>
-    public sealed record Compare(int Vnode, SetSyncRequest Request);
+    public sealed record Compare(int Vnode, SetSyncRequest Request, bool IsTrusted);
 
     /// <summary>
     /// A message that asks which of the given record ids are missing from a vnode (a storage partition). The reply is <see cref="MemoryMissingReply"/>.
@@ -26,15 +27,15 @@ internal static class ShardMessages
     /// <summary>A message that tells a shard to fetch its missing records from another replica.</summary>
     public sealed record Pull(PeerId Peer);
 
-    /// <summary>A message that tells a shard to delete its records, because other peers now host them and have a complete copy.</summary>
+    /// <summary>A message that tells a shard to delete its published records, because other peers now host them and have a complete copy.</summary>
     /// <param name="Content">The content that the replicas have. The shard deletes nothing if its own content now differs.</param>
     public sealed record Drop(VnodeContent Content);
 
     /// <summary>Reports that a shard's content has changed.</summary>
     /// <param name="Vnode">The shard's vnode.</param>
     /// <param name="Content">The shard's current content.</param>
-    /// <param name="Bytes">The change in stored bytes, by author.</param>
-    public sealed record Changed(int Vnode, VnodeContent Content, IReadOnlyDictionary<string, long> Bytes);
+    /// <param name="HasChanged">False if the shard has only loaded its records.</param>
+    public sealed record Changed(int Vnode, VnodeContent Content, bool HasChanged);
 
     /// <summary>A message with another peer's verified announcement, which lists the vnodes (storage partitions) that the other peer hosts.</summary>
     /// <param name="Replica">The announcing peer and the vnodes that it hosts.</param>

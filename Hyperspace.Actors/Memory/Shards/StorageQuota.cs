@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
@@ -5,67 +6,101 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Tracks how much storage each author's notes use on this peer, and enforces the per-author and total quotas. This type is not thread-safe and does no I/O.
+/// Tracks the storage that each author's records use on this peer, and enforces the quotas. All strangers share one small quota, unless they have bought
+/// storage. This type is thread-safe and does no I/O.
 /// </summary>
 /// <param name="self">The id of this peer.</param>
 /// <param name="options">The memory options that define the quotas.</param>
-internal sealed class StorageQuota(string self, MemoryOptions options)
+/// <param name="directory">The directory that decides which authors are strangers.</param>
+internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDirectory directory)
 {
     private const long Megabyte = 1_048_576;
 
-    // Forget and replacement records are small and must be accepted even when the quota is full, so they get extra headroom.
+    // Forget and replacement records are small and must be accepted even when no further note is, so they get extra headroom.
     private const int ReserveDivisor = 16;
 
-    // Identities are free to create. Without this limit, a few dozen fake authors could fill a replica peer.
-    private const int StrangerQuotaDivisor = 2;
+    // The write-ahead log, its index and the empty tables.
+    private const long FileOverheadBytes = NoteStore.MaxIdleLogBytes + (64 * 1024);
 
+    // With less free space, fetching strangers' notes is not worth the traffic.
+    private const long MinFreeBytes = 16 * 1024;
+
+    private readonly Lock _gate = new();
     private readonly List<StorageGrant> _grants = [];
-    private readonly Dictionary<string, long> _bytesByAuthor = new(StringComparer.Ordinal);
-    private long _totalBytes;
+    private readonly Dictionary<string, StorageUsage> _usageByAuthor = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _strangers = new(StringComparer.Ordinal);
+    private StorageUsage _total;
+    private StorageUsage _strangerUsage;
+    private long? _directoryVersion;
 
-    /// <summary>Grants an author additional storage, and removes expired grants.</summary>
-    public void Add(StorageGrant grant, DateTimeOffset now)
+    private long MaxStrangerBytes => options.MaxStrangerBytes ?? StrangerLimits.MaxNoteBytes;
+
+    /// <summary>Grants an author additional storage.</summary>
+    public void Add(StorageGrant grant)
     {
-        _grants.RemoveAll(old => old.Until <= now);
-        _grants.Add(grant);
+        lock (_gate)
+        {
+            _grants.Add(grant);
+            _directoryVersion = null;
+        }
     }
 
-    /// <summary>Adjusts an author's storage usage by a number of bytes, which may be negative.</summary>
-    public void Add(string author, long bytes)
+    /// <summary>Adjusts an author's usage without checking the quotas. The change may be negative.</summary>
+    public void Add(string author, StorageUsage change)
     {
-        _totalBytes += bytes;
-        _bytesByAuthor[author] = _bytesByAuthor.GetValueOrDefault(author) + bytes;
+        lock (_gate)
+        {
+            if (!_usageByAuthor.TryGetValue(author, out var usage) && IsStranger(author))
+            {
+                _strangers.Add(author);
+            }
+
+            (_usageByAuthor[author], _total) = (usage + change, _total + change);
+            _strangerUsage += _strangers.Contains(author) ? change : default;
+            if (usage + change == default)
+            {
+                _usageByAuthor.Remove(author);
+                _strangers.Remove(author);
+            }
+        }
     }
 
-    /// <summary>
-    /// Checks whether records fit within their authors' storage quotas. Returns a refusal, or null if they fit. This peer's own records are exempt, because
-    /// they are already on its disk.
-    /// </summary>
-    /// <param name="records">The records to store.</param>
-    /// <param name="isReplicaPeer">Returns whether an author hosts replicas itself.</param>
+    /// <summary>Adds to an author's usage if it fits the quotas, or returns a refusal. This peer's own records are exempt.</summary>
+    /// <param name="author">The author's peer id.</param>
+    /// <param name="change">The additional usage.</param>
+    /// <param name="areNotes">Whether the records are notes, and not deletions or replacements.</param>
     /// <param name="now">The current time.</param>
-    public Refusal? CheckQuota(IEnumerable<MemoryRecord> records, Func<string, bool> isReplicaPeer, DateTimeOffset now) =>
-        records
-            .Where(record => record.Scope.Author != self)
-            .GroupBy(record => record.Scope.Author)
-            .Select(authorRecords =>
-                CheckQuota(
-                    authorRecords.Key,
-                    authorRecords.Sum(record => (long)record.Envelope.Bytes.Length),
-                    authorRecords.Any(record => record is ItemRecord),
-                    isReplicaPeer,
-                    now
-                )
-            )
-            .FirstOrDefault(refusal => refusal is not null);
-
-    private Refusal? CheckQuota(string author, long additionalBytes, bool hasNotes, Func<string, bool> isReplicaPeer, DateTimeOffset now)
+    public Refusal? Reserve(string author, StorageUsage change, bool areNotes, DateTimeOffset now)
     {
-        var paid = _grants.Where(grant => now < grant.Until).ToLookup(grant => grant.Author, grant => grant.Bytes, StringComparer.Ordinal);
-        var quota = options.FreeBytesPerAuthor + paid[author].Sum();
-        var reserve = hasNotes ? 0 : (quota / ReserveDivisor) + Megabyte;
-        var used = _bytesByAuthor.GetValueOrDefault(author);
-        if (used + additionalBytes > quota + reserve)
+        lock (_gate)
+        {
+            Reclassify(now);
+            var refusal = author == self ? null : Check(author, change, areNotes);
+            if (refusal is null)
+            {
+                Add(author, change);
+            }
+
+            return refusal;
+        }
+    }
+
+    /// <summary>Returns whether there is space for more notes of strangers.</summary>
+    public bool HasSpaceForStrangers(DateTimeOffset now)
+    {
+        lock (_gate)
+        {
+            Reclassify(now);
+            return FitsStrangerQuota(MinFreeBytes, areNotes: true);
+        }
+    }
+
+    private Refusal? Check(string author, StorageUsage change, bool areNotes)
+    {
+        var quota = options.FreeBytesPerAuthor + _grants.Where(grant => grant.Author == author).Sum(grant => grant.Bytes);
+        var reserve = areNotes ? 0 : (quota / ReserveDivisor) + Megabyte;
+        var used = _usageByAuthor.GetValueOrDefault(author).Bytes;
+        if (used + change.Bytes > quota + reserve)
         {
             return new Refusal(
                 ErrorCodes.TooLarge,
@@ -74,24 +109,37 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
             );
         }
 
-        if (_totalBytes + additionalBytes > options.MaxBytes + reserve)
+        if (IsStranger(author))
         {
-            return new Refusal(ErrorCodes.TooLarge, $"Peer {self} has reached its total storage quota, with {_totalBytes / Megabyte} MB of notes stored.");
+            return FitsStrangerQuota(change.DiskBytes, areNotes)
+                ? null
+                : new Refusal(
+                    ErrorCodes.TooLarge,
+                    $"Peer {self} has reached its quota of {MaxStrangerBytes / 1_000_000} MB for the notes of all strangers. "
+                        + $"Join a circle with circle.join, or buy quota if that peer offers the \"memory-storage\" tool."
+                );
         }
 
-        // Check total usage first, so that authors are not classified while there is ample capacity.
-        var strangerQuota = (options.MaxBytes / StrangerQuotaDivisor) + reserve;
-        return
-            _totalBytes + additionalBytes > strangerQuota
-            && IsStranger(author)
-            && _bytesByAuthor.Where(used => IsStranger(used.Key)).Sum(used => used.Value) + additionalBytes > strangerQuota
-            ? new Refusal(
-                ErrorCodes.TooLarge,
-                $"Peer {self} reserves its remaining storage for peers that host replicas of other peers' notes or have bought quota. "
-                    + $"Host replicas yourself, or buy quota if the \"memory-storage\" tool is offered."
-            )
+        var stored = (_total - _strangerUsage).Bytes;
+        return stored + change.Bytes > options.MaxBytes + reserve
+            ? new Refusal(ErrorCodes.TooLarge, $"Peer {self} has reached its total storage quota, with {stored / Megabyte} MB of notes stored.")
             : null;
+    }
 
-        bool IsStranger(string peer) => peer != self && !paid.Contains(peer) && !isReplicaPeer(peer);
+    private bool FitsStrangerQuota(long diskBytes, bool areNotes) =>
+        FileOverheadBytes + _strangerUsage.DiskBytes + diskBytes <= MaxStrangerBytes - (areNotes ? MaxStrangerBytes / ReserveDivisor : 0);
+
+    private bool IsStranger(string author) => !directory.IsTrusted(author) && !_grants.Exists(grant => grant.Author == author);
+
+    // An author becomes or stops being a stranger when the directory changes, or when a grant begins or ends.
+    private void Reclassify(DateTimeOffset now)
+    {
+        if (_grants.RemoveAll(grant => grant.Until <= now) > 0 || _directoryVersion != directory.Version)
+        {
+            _directoryVersion = directory.Version;
+            _strangers.Clear();
+            _strangers.UnionWith(_usageByAuthor.Keys.Where(IsStranger));
+            _strangerUsage = _strangers.Aggregate(default(StorageUsage), (sum, author) => sum + _usageByAuthor[author]);
+        }
     }
 }

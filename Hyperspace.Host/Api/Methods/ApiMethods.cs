@@ -38,7 +38,7 @@ internal static class ApiMethods
             .. LearningMethods.All(actors, services.GetRequiredService<IPubSub>()),
             .. MatrixMethods.All(actors),
             .. ReputationMethods.All(actors),
-            .. MemoryMethods.All(actors),
+            .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. TaskMethods.All(actors, services.GetRequiredService<ActorSystem>()),
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),

@@ -16,6 +16,9 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
 {
     private const int MaxNotes = 5;
 
+    // A network search also finds strangers' notes, which are dropped afterwards.
+    private const int MaxNetworkCandidates = 100;
+
     // A note that matches fewer of the input's words is only loosely related.
     private const double MinScore = 0.3;
 
@@ -33,10 +36,11 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
             return None;
         }
 
-        var recall = new MemoryCommands.Recall(input, Enum.Parse<MemoryScopes>(request.Notes, ignoreCase: true), Limit: MaxNotes);
+        var scope = Enum.Parse<MemoryScopes>(request.Notes, ignoreCase: true);
+        var recall = new MemoryCommands.Recall(input, scope, Limit: scope == MemoryScopes.Network ? MaxNetworkCandidates : MaxNotes);
         var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken);
         var (notes, tokens) = (new List<Dto.RecalledMemory>(), 0);
-        foreach (var note in found.Notes.Where(note => note.Score >= MinScore && note.ReplacedBy is null))
+        foreach (var note in found.Notes.Where(note => note.IsTrusted && note.Score >= MinScore && note.ReplacedBy is null).Take(MaxNotes))
         {
             var size = TokenCounter.Count(note.Content);
             if (request.TokenBudget is not { } budget || tokens + size <= budget / BudgetDivisor)

@@ -1,5 +1,7 @@
 using System.Text.Json;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Host.Api.JsonRpc;
 using Dto = Hyperspace.Client.Api;
@@ -9,20 +11,16 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>memory.*</c> API methods.</summary>
 internal static class MemoryMethods
 {
+    private const string NoCircleNotice =
+        "The note is private, because no default circle is set. To share notes, create a circle with circle.create or join one with circle.join, "
+        + "or pass an audience.";
+
     // Each unresponsive replica adds a wait of a few seconds.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory) =>
         [
-            ApiMethod.Create(
-                async (Dto.MemoryStore request, CancellationToken ct) =>
-                {
-                    var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
-                    var command = new MemoryCommands.Store(request.SessionId ?? "", content, request.Shared, request.Tags, request.ExpiresAt, request.Replaces);
-                    var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct);
-                    return new Dto.StoredMemory(stored.Id, stored.ReplicaCount, stored.Refusal);
-                }
-            ),
+            ApiMethod.Create((Dto.MemoryStore request, CancellationToken ct) => StoreAsync(actors, directory, request, ct)),
             ApiMethod.Create(
                 async (Dto.MemoryRecall request, CancellationToken ct) =>
                 {
@@ -93,10 +91,56 @@ internal static class MemoryMethods
 
     /// <summary>Converts a note to a <c>memory.recall</c> result.</summary>
     internal static Dto.RecalledMemory ToRecalledMemory(MemoryNote note) =>
-        new(note.Id, note.Content, note.Score, note.Author, NullIfEmpty(note.SessionId.Value), note.At, note.ReplacedBy);
+        new(
+            note.Id,
+            note.Content,
+            note.Score,
+            note.Author,
+            NullIfEmpty(note.SessionId.Value),
+            note.At,
+            note.AudienceName,
+            note.IsTrusted,
+            note.ReplacedBy,
+            note.AuthorName
+        );
+
+    private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
+    {
+        var audience = request.Shared || request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience) : Audience.Private;
+        var (name, notice) = (directory.GetAudienceName(audience), request.Shared && request.Audience is null && audience.IsPrivate ? NoCircleNotice : null);
+        var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
+        var command = new MemoryCommands.Store(request.SessionId ?? "", content, audience, request.Tags, request.ExpiresAt, request.Replaces);
+        if (request.Preview)
+        {
+            var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command), Timeout, ct);
+            var preview = new Dto.NotePreview(note.Content, request.SessionId, request.Tags ?? [], DescribeRecipients(directory, audience));
+            return new Dto.StoredMemory("", 0, 0, name, Notice: notice, Preview: preview);
+        }
+
+        var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct);
+        return new Dto.StoredMemory(stored.Id, stored.ReplicaCount, stored.PublicReplicaCount, name, stored.Refusal, notice);
+    }
+
+    private static string DescribeRecipients(IPeerDirectory directory, Audience audience) =>
+        directory.FindCircle(audience) is { } circle
+            ? $"The members of the circle '{circle.Name}': {string.Join(", ", circle.Members.Select(peer => directory.GetDisplayName(peer) ?? peer).Order())}."
+        : audience.IsPublic ? "Every peer, including strangers."
+        : "Only this peer. Other peers receive only encrypted copies.";
 
     private static Dto.KeptMemory ToApi(MemoryNote note) =>
-        new(note.Id, note.Content, note.Author, NullIfEmpty(note.SessionId.Value), note.At, note.Shared, note.Tags, note.ReplacedBy, note.ExpiresAt);
+        new(
+            note.Id,
+            note.Content,
+            note.Author,
+            NullIfEmpty(note.SessionId.Value),
+            note.At,
+            !note.Audience.IsPrivate,
+            note.AudienceName,
+            note.Tags,
+            note.ReplacedBy,
+            note.ExpiresAt,
+            note.AuthorName
+        );
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 }

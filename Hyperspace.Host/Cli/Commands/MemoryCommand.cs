@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Access;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -14,22 +15,43 @@ internal static class MemoryCommand
     private static Command Store()
     {
         var text = new Argument<string>("TEXT") { Description = "The text of the note." };
-        var shared = new Option<bool>("--shared") { Description = "Make the note public (default: only this peer can read the note)." };
+        var shared = new Option<bool>("--shared") { Description = "Share the note with the default circle of the current folder." };
+        var audience = new Option<string?>("--audience")
+        {
+            Description = "The peers that can read the note: 'private', 'public' or a circle's name (default: private).",
+        };
+        var preview = new Option<bool>("--preview") { Description = "Show the data that would leave this peer and its recipients, without storing the note." };
         var (session, tags) = (CreateSessionOption("The session that the note belongs to (default: none)."), CreateTagOption());
-        return new Command("store", "Store a note.") { text, shared, session, tags }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
+        return new Command("store", "Store a note.") { text, shared, audience, preview, session, tags }.WithApiCall(
+            async (parsed, client, ct) =>
+            {
+                var folderDefault =
+                    parsed.GetValue(shared) && parsed.GetValue(audience) is null
+                        ? (await client.CallAsync("circle.getDefault", new JsonObject { ["folder"] = Environment.CurrentDirectory }, ct))![
+                            "audience"
+                        ]!.GetValue<string>()
+                        : null;
+                var stored = await client.CallAsync(
                     "memory.store",
                     new JsonObject
                     {
                         ["content"] = parsed.GetValue(text),
-                        ["shared"] = parsed.GetValue(shared),
+                        ["audience"] = parsed.GetValue(audience) ?? folderDefault,
+                        ["preview"] = parsed.GetValue(preview),
                         ["sessionId"] = parsed.GetValue(session),
                         ["tags"] = ToJsonArray(parsed.GetValue(tags)),
                     },
                     ct
-                ),
-            Print.Fields
+                );
+                if (folderDefault == PeerDirectoryExtensions.PrivateName)
+                {
+                    stored!["notice"] =
+                        "The note is private, because no default circle is set. To share notes, run 'hyperspace circle create NAME' or pass --audience.";
+                }
+
+                return stored;
+            },
+            stored => Print.Fields(stored!["preview"] ?? stored)
         );
     }
 
@@ -38,23 +60,27 @@ internal static class MemoryCommand
         var query = new Argument<string>("QUERY") { Description = "The search query." };
         var network = new Option<bool>("--network")
         {
-            Description = "Also search the notes that other peers share. Those peers see hashes of the query's words.",
+            Description = "Also search all public notes, including those of strangers. Strangers see only short hash prefixes of the query's words.",
         };
+        var mine = new Option<bool>("--mine") { Description = "Only search your own notes (default: also the notes of your circles)." };
         var (session, tags) = (CreateSessionOption("Only search the notes of this session (default: all sessions)."), CreateTagOption());
-        return new Command("recall", "Search notes, best match first.") { query, network, session, tags }.WithApiCall(
+        return new Command("recall", "Search notes, best match first.") { query, network, mine, session, tags }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.recall",
                     new JsonObject
                     {
                         ["query"] = parsed.GetValue(query),
-                        ["scope"] = parsed.GetValue(network) ? "network" : "mine",
+                        ["scope"] =
+                            parsed.GetValue(mine) ? "mine"
+                            : parsed.GetValue(network) ? "network"
+                            : "circles",
                         ["sessionId"] = parsed.GetValue(session),
                         ["tags"] = ToJsonArray(parsed.GetValue(tags)),
                     },
                     ct
                 ),
-            found => Print.Table(found, ["score", "content", "author", "at", "id"])
+            found => Print.Table(new JsonArray([.. found!.AsArray().Select(WithAuthorName)]), ["score", "content", "author", "audience", "at", "id"])
         );
     }
 
@@ -63,7 +89,7 @@ internal static class MemoryCommand
         var session = CreateSessionOption("Only list the notes of this session (default: all sessions).");
         return new Command("list", "List your notes, newest first.") { session }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("memory.list", new JsonObject { ["sessionId"] = parsed.GetValue(session) }, ct),
-            notes => Print.Table(notes, ["at", "content", "sessionId", "id"])
+            notes => Print.Table(notes, ["at", "content", "audience", "sessionId", "id"])
         );
     }
 
@@ -152,6 +178,13 @@ internal static class MemoryCommand
             (_, client, ct) => client.CallAsync("memory.status", null, ct),
             Print.Fields
         );
+
+    private static JsonNode WithAuthorName(JsonNode? note)
+    {
+        var row = note!.DeepClone();
+        row["author"] = row["authorName"]?.GetValue<string>() ?? (row["trusted"]!.GetValue<bool>() ? "" : "stranger ") + row["author"]!.GetValue<string>();
+        return row;
+    }
 
     private static Option<string?> CreateSessionOption(string description) => new("--session") { Description = description };
 

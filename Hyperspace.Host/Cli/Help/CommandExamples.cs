@@ -47,6 +47,7 @@ internal static class CommandExamples
         "matrix register skill code-review 'Review C# pull requests' --tag csharp",
         "matrix unregister skill code-review",
         "memory store 'The staging database is reset on Mondays' --tag staging",
+        "memory store 'Deploys are frozen on Fridays' --shared",
         "memory recall 'staging database'",
         "memory list",
         "memory forget NOTE_ID",

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Net;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Cli.Common;
@@ -13,6 +14,8 @@ namespace Hyperspace.Host.Cli.Options;
 /// <summary>Defines and reads the <c>start</c> options that configure a peer. See <see cref="Settings"/> for the precedence of setting sources.</summary>
 internal sealed class StartOptions
 {
+    private const long Megabyte = 1_000_000;
+
     private static readonly string DefaultListen = $"/ip4/0.0.0.0/tcp/{PeerOptions.DefaultPort}";
 
     private readonly Option<string?> _apiPort = new("--api-port")
@@ -61,6 +64,13 @@ internal sealed class StartOptions
     private readonly Option<string?> _maxCredit = new("--max-credit")
     {
         Description = "The maximum deposit, in USDC, to accept from a payer on credit (default: 10). [env: HYPERSPACE_MAX_CREDIT]",
+    };
+
+    private readonly Option<string?> _strangerNotes = new("--stranger-notes")
+    {
+        Description =
+            $"The disk space, in MB, for the notes of all strangers together (default: {StrangerLimits.MaxNoteBytes / Megabyte}). "
+            + "[env: HYPERSPACE_STRANGER_NOTES]",
     };
 
     private readonly Option<bool> _noRefunds = new("--no-refunds")
@@ -125,6 +135,7 @@ internal sealed class StartOptions
             _relayLimits.Bytes,
             _relayLimits.Seconds,
             _maxCredit,
+            _strangerNotes,
             _noRefunds,
             _chains,
             _stripe.Key,
@@ -172,6 +183,7 @@ internal sealed class StartOptions
                 Embedder = _embedder.Read(parsed),
             },
             MaxCreditMicro = ParseMaxCredit(Settings.Resolve(parsed, _maxCredit, "MAX_CREDIT", "10")),
+            Memory = new MemoryOptions { MaxStrangerBytes = ParseMegabytes(Settings.Resolve(parsed, _strangerNotes, "STRANGER_NOTES", "")) },
             RefundsFailedCalls = !Settings.IsSet(parsed, _noRefunds),
             Chains = ChainsFile.Read(Settings.Resolve(parsed, _chains, "CHAINS", "").Text is { Length: > 0 } file ? file : null, data),
             Stripe = _stripe.Read(parsed),
@@ -197,6 +209,11 @@ internal sealed class StartOptions
         int.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port <= IPEndPoint.MaxPort
             ? port
             : throw CommandException.Usage($"{setting.Source}: invalid port '{setting.Text}'. Specify an integer from 0 to {IPEndPoint.MaxPort}.");
+
+    private static long? ParseMegabytes((string Text, string Source) setting) =>
+        setting.Text.Length == 0 ? null
+        : int.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var megabytes) ? megabytes * Megabyte
+        : throw CommandException.Usage($"{setting.Source}: invalid size '{setting.Text}'. Specify a whole number of megabytes, such as 500.");
 
     private static PeerProfile ParseProfile((string Text, string Source) setting) =>
         setting.Text.ToLowerInvariant() switch

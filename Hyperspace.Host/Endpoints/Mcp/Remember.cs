@@ -1,5 +1,7 @@
 using System.Text.Json;
+using Hyperspace.Actors.Access;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Circles;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
 
@@ -14,7 +16,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         """
         {"type":"object","properties":{
         "note":{"type":"string","description":"Plain text. Required."},
-        "shared":{"type":"boolean","description":"Make it public. Default: false."}
+        "shared":{"type":"boolean","description":"Share with your circle. Default: false."}
         },"required":["note"]}
         """,
         isReadOnly: false
@@ -24,10 +26,16 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var args = ReadArguments<Arguments>(arguments);
-        var stored = await run.Api.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(args.Note), run.Id, args.Shared), cancellationToken);
+        var audience = args.Shared ? Caller.Directory.GetDefaultAudience(Caller.Folder) : Audience.Private;
+        var note = new MemoryStore(JsonSerializer.SerializeToElement(args.Note), run.Id, Audience: Caller.Directory.GetAudienceName(audience));
+        var stored = await run.Api.CallAsync(note, cancellationToken);
+        var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
         return TextResult(
-            $"Stored a {(args.Shared ? "public note" : "private note for this user's agents")} on {stored.Copies} "
-                + $"{(stored.Copies == 1 ? "peer" : "peers")}."
+            !audience.IsPrivate ? (stored.Refusal ?? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.")
+            : args.Shared
+                ? $"Stored a private note on {peers}. It was not shared, because no default circle is set. "
+                    + "The user can create one with 'hyperspace circle create NAME'."
+            : $"Stored a private note for this user's agents on {peers}."
         );
     }
 

@@ -1,0 +1,63 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Memory.Search;
+
+/// <summary>
+/// Searches a stranger's replica without revealing the query. The stranger receives short hash prefixes that many words share, and returns every note that may
+/// match. The real terms and the filters are applied locally.
+/// </summary>
+internal static class PrefixSearch
+{
+    /// <summary>The maximum size of the notes in one reply, in bytes. The caller has to tokenize all of them.</summary>
+    public const int MaxReplyBytes = MemoryLimits.MaxEnvelopeBytes;
+
+    private const int MaxNotes = 2 * MemoryLimits.MaxResults;
+    private const int HiddenBits = 32 - MemoryLimits.PrefixBits;
+
+    /// <summary>Returns the lowest and the highest term that have a prefix.</summary>
+    public static (uint First, uint Last) GetTermRange(uint prefix) => (prefix << HiddenBits, (prefix << HiddenBits) | ((1u << HiddenBits) - 1));
+
+    /// <summary>Returns the part of a request that a stranger may receive. The prefixes are sorted to hide the order of the words.</summary>
+    public static MemoryRecallRequest CreateRequest(MemoryRecallRequest request) =>
+        new()
+        {
+            Prefixes = { request.Terms.Select(term => term >> HiddenBits).Distinct().Take(MemoryLimits.MaxPrefixes).Order() },
+            Vnodes = { request.Vnodes },
+            Uncounted = { request.Uncounted },
+            Searched = { request.Searched },
+            Limit = MaxNotes,
+        };
+
+    /// <summary>Runs the real request on the notes that a stranger returned. The signatures of the notes are not verified yet.</summary>
+    public static MemoryRecallReply Search(MemoryRecallRequest request, MemoryRecallReply received, NoteTokenizer tokenizer, DateTimeOffset now)
+    {
+        var (filter, nowMs) = (new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs), (ulong)now.ToUnixTimeMilliseconds());
+        var (index, notes, bytes) = (new MemoryIndex(), new Dictionary<string, (SignedEnvelope Envelope, string ReplacedBy)>(StringComparer.Ordinal), 0);
+        foreach (var candidate in received.Candidates.Take(MaxNotes).TakeWhile(candidate => (bytes += candidate.Envelope.Length) <= MaxReplyBytes))
+        {
+            if (
+                SignedEnvelope.OpenStored(candidate.Envelope.Memory, Convert.ToHexStringLower(candidate.Id.Span)) is { } envelope
+                && MemoryRecord.Read(envelope, out _) is ItemRecord { Item.Open: { } content } item
+                && tokenizer.CountWords(content.Text) is var words
+                && request.Terms.Any(words.Terms.ContainsKey)
+                && notes.TryAdd(item.Id, (envelope, candidate.ReplacedBy))
+            )
+            {
+                index.Add(NoteInfo.From(item, content), words);
+            }
+        }
+
+        var result = index.Search(request.Terms, note => note.Matches(filter, nowMs), (int)request.Limit);
+        return new MemoryRecallReply
+        {
+            Items = RecallWire.Write(result.Items),
+            Scopes = RecallWire.Write(result.Scopes),
+            Candidates =
+            {
+                result.Candidates.Select(found => RecallWire.Write(found with { ReplacedBy = notes[found.Id].ReplacedBy }, notes[found.Id].Envelope)),
+            },
+        };
+    }
+}
