@@ -51,9 +51,6 @@ public static class EnvelopeTypes
     /// <summary>The type name of a signed message (envelope) that contains a <c>CapabilityRecord</c>.</summary>
     public const string Capabilities = "hyperspace.capabilities";
 
-    /// <summary>The envelope type for a <c>CapabilityQuery</c> payload.</summary>
-    public const string CapabilityQuery = "hyperspace.capability-query";
-
     /// <summary>The envelope type for a <c>Trajectory</c> payload.</summary>
     public const string Trajectory = "hyperspace.trajectory";
 

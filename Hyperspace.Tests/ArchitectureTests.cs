@@ -57,7 +57,7 @@ public partial class ArchitectureTests
         ["Memory"] = ["Guard", "Replication", "Reputation"],
         ["Matrix"] = ["Guard", "Replication", "Reputation"],
         ["Learning"] = ["Guard", "Replication", "Reputation"],
-        ["Tools"] = ["Chain", "Matrix", "Micropayments", "Replication", "Reputation"],
+        ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Replication", "Reputation"],
         ["Tasks"] = ["Replication", "Reputation", "State", "Tools"],
     };
 

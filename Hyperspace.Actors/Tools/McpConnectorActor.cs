@@ -187,6 +187,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             {
                 IsStateless = command.IsStateless,
                 IsPriceOmitted = command.IsPriceOmitted,
+                Audience = command.Audience,
             },
             replyTo
         );

@@ -21,7 +21,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateRea
     /// <summary>Initializes the derived state after the registry's journal has been replayed.</summary>
     public void OnRecovered(ToolRegistryState state)
     {
-        UpdateProjections(state);
+        OnChanged(state);
         foreach (var tool in state.Tools.Values)
         {
             NotifyRunner(tool);

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools;
@@ -91,7 +92,10 @@ internal sealed class ToolRegistryActor : JournaledActor
                 MinReputationFilter.Unknown,
                 1,
                 DiscoveryTiers.Registry
-            )),
+            )
+            {
+                Relation = PeerRelation.Self,
+            }),
         ]);
 
     private async Task<McpServerList> CheckServersAsync(IReadOnlyList<(string Key, string Name)> servers) =>

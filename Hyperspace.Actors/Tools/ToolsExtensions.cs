@@ -50,9 +50,10 @@ public static class ToolsExtensions
     /// <summary>
     /// Registers the actor <see cref="ActorKeys.Tools"/> and serves the RPC methods <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services
     /// <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>
-    /// and <see cref="IContentRouting"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>. Register
-    /// <see cref="ActorKeys.Gossip"/> before calling this method. To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor
-    /// beforehand too. The session and channel actors are looked up when needed, so they can be registered later.
+    /// and <see cref="IContentRouting"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>, and
+    /// <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/> and <see cref="PublicTools"/>. Register <see cref="ActorKeys.Gossip"/> before calling this
+    /// method. To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor beforehand too. The session and channel actors are looked
+    /// up when needed, so they can be registered later.
     /// </summary>
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
@@ -69,7 +70,8 @@ public static class ToolsExtensions
                         resolver.GetService<IContentRouting>(),
                         resolver.GetService<HybridClock>(),
                         resolver.GetService<TimeProvider>(),
-                        resolver.GetService<ITrust>()
+                        resolver.GetService<ITrust>(),
+                        resolver.GetService<IPeerDirectory>()
                     );
                     Start(system, registry, peer, resolver);
                 }
@@ -115,6 +117,25 @@ public static class ToolsExtensions
         && (provider == catalog.Self ? catalog.State.Tools.GetValueOrDefault(name)?.Definition : store.GetAndTouch(provider)?.Record.Find(name))
             is { Audience.IsPublic: true };
 
+    // The circle feeds stop with the peer, so the subscription needs no disposal.
+    private static void FollowCircles(ICircleRecords circles, PeerServices peer, CapabilityStore store)
+    {
+        peer.Directory.Changed += store.OnDirectoryChanged;
+        circles.Subscribe(null, [EnvelopeTypes.Capabilities], (envelopes, _) =>
+        {
+            foreach (var envelope in envelopes.Where(envelope => envelope.Author != peer.Identity.PeerId))
+            {
+                if (CapabilityRecords.Read(envelope, out string _) is { } record)
+                {
+                    peer.Switch.AddAddresses(record.Peer, record.Addresses);
+                    store.AddCircleRecord(record, envelope.Audience, envelope.Time);
+                }
+            }
+
+            return Task.CompletedTask;
+        });
+    }
+
     private static void Start(ActorSystem system, IActorRegistry registry, PeerServices peer, IDependencyResolver resolver)
     {
         var pages = new FetchPageTool();
@@ -146,7 +167,9 @@ public static class ToolsExtensions
         PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
         var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId, peer.Time);
-        var store = new CapabilityStore(peer.Time, feed.Others);
+        var store = new CapabilityStore(peer.Time, peer.Directory, feed.Others);
+        var circles = resolver.GetService<ICircleRecords>();
+        FollowCircles(circles, peer, store);
         resolver.GetService<PublicTools>().SetSource(id => IsPublic(new ToolId(id), catalog, store));
         var fetcher = new CapabilityFetcher(peer, store);
         var localRecord = new OwnRecord(peer, catalog);
@@ -162,12 +185,9 @@ public static class ToolsExtensions
         var publisher =
             peer.Options.Profile != PeerProfile.Full
                 ? null
-                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, gossip)), "capability-publisher");
-        var search = new ToolDiscovery(peer, catalog, store, fetcher, gossip, matrix);
-        var discovery = system.ActorOf(
-            ActorProps.Create(() => new DiscoveryActor(search, localRecord, peer, store, prices, publisher, gossip)),
-            "tool-discovery"
-        );
+                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, gossip, circles)), "capability-publisher");
+        var search = new ToolDiscovery(peer, catalog, store, fetcher, matrix);
+        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, store, prices, gossip)), "tool-discovery");
         var projections = new RegistryProjections(catalog, cluster is null ? null : ToolRegistryReadCopy.CreateWriter(system, catalog), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new AgentCardReader(agents))),

@@ -18,13 +18,18 @@ namespace Hyperspace.Client.Api;
 /// <param name="Headers">
 /// HTTP headers to send with every request to the agent, such as Authorization. The headers are stored in the data directory and are never displayed.
 /// </param>
+/// <param name="Audience">
+/// The peers that can find and call the agent: "public", "private" or a circle's name. If omitted, a new registration is public, and a
+/// replaced registration keeps its audience.
+/// </param>
 [Method("bridge.announceA2AAgent"), Repeatable]
 public sealed record BridgeAnnounceA2AAgent(
     [MaxLength(64 * 1024)] JsonElement AgentCard,
     decimal? Price = null,
     [CurrencyCode] string Currency = "USDC",
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null,
-    [MaxLength(64)] IReadOnlyDictionary<string, string>? Headers = null
+    [MaxLength(64)] IReadOnlyDictionary<string, string>? Headers = null,
+    [MaxLength(64)] string? Audience = null
 ) : IRequest<AnnouncedAgent>;
 
 /// <summary>

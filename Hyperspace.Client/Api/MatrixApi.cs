@@ -21,12 +21,17 @@ public sealed record MatrixSearch(
 /// <param name="Name">The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.</param>
 /// <param name="Description">A description of the capability, written for agents.</param>
 /// <param name="Tags">Lowercase tags for discovery.</param>
+/// <param name="Audience">
+/// The peers that can find the skill or agent: "public", "private" or a circle's name. If omitted, a new registration is public, and a
+/// replaced registration keeps its audience.
+/// </param>
 [Method("matrix.register"), Repeatable]
 public sealed record MatrixRegister(
     [AllowedValues("skill", "agent")] string Type,
     [MaxLength(128)] string Name,
     [MaxLength(8192)] string Description,
-    [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Tags = null
+    [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Tags = null,
+    [MaxLength(64)] string? Audience = null
 ) : IRequest<CapabilityName>;
 
 /// <summary>Withdraws a skill or agent that this peer registered with matrix.register.</summary>

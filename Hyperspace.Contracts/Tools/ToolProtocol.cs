@@ -9,7 +9,7 @@ namespace Hyperspace.Contracts.Tools;
 /// <summary>A tool's description, in the form in which peers exchange it.</summary>
 /// <param name="Name">The tool name, unique at its provider: 1 to 128 characters from <c>A–Z a–z 0–9 _ . -</c>.</param>
 /// <param name="Description">A description of the tool, written for agents.</param>
-/// <param name="Capabilities">The lowercase tags of the tool. The tags and the name are the tool's DHT keys.</param>
+/// <param name="Capabilities">The lowercase tags of the tool.</param>
 /// <param name="InputSchema">The JSON Schema of the tool's parameters, as JSON text.</param>
 /// <param name="Price">The price per call, or per <paramref name="PerTokens"/> tokens. Zero for a free tool.</param>
 /// <param name="PerTokens">
@@ -55,8 +55,15 @@ public sealed record ToolProvider(string Type, string Configuration);
 /// <param name="Score">
 /// The relevance, from 0 to 1. The score measures how much of the query the tool matches, or how well the tool has served similar queries.
 /// </param>
-/// <param name="Tier">The discovery tier that found the tool: "registry", "dht" or "gossip".</param>
-public sealed record DiscoveredTool(ToolId Id, ToolDefinition Definition, string PeerId, double Reputation, double Score, string Tier);
+/// <param name="Tier">The discovery tier that found the tool: "registry", "circle", "dht" or "gossip".</param>
+public sealed record DiscoveredTool(ToolId Id, ToolDefinition Definition, string PeerId, double Reputation, double Score, string Tier)
+{
+    /// <summary>The provider's relation to this peer at the time of the search.</summary>
+    public PeerRelation Relation { get; init; }
+
+    /// <summary>Whether the provider is this peer, a circle member or a trusted peer.</summary>
+    public bool IsTrusted => Relation is PeerRelation.Self or PeerRelation.Member or PeerRelation.Trusted;
+}
 
 /// <summary>The status of all registered MCP servers.</summary>
 /// <param name="Servers">The status of each server.</param>
@@ -87,7 +94,7 @@ public static class ToolCommands
         /// </summary>
         public bool IsPriceOmitted { get; init; }
 
-        /// <summary>Whether the caller omitted the audience. If true, a replaced tool keeps its audience, so that it does not become public by accident.</summary>
+        /// <summary>Whether the caller omitted the audience. If true, a replaced tool keeps its audience instead of becoming public.</summary>
         public bool IsAudienceOmitted { get; init; }
     }
 
@@ -133,6 +140,9 @@ public static class ToolCommands
 
         /// <summary>The maximum time to wait for the server to start before replying.</summary>
         public TimeSpan StartTimeout { get; init; } = TimeSpan.FromMinutes(5);
+
+        /// <summary>The audience, or null to keep the audience of the replaced registration. A new registration is public by default.</summary>
+        public Audience? Audience { get; init; }
     }
 
     /// <summary>
@@ -149,6 +159,9 @@ public static class ToolCommands
     {
         /// <inheritdoc cref="Register.IsPriceOmitted"/>
         public bool IsPriceOmitted { get; init; }
+
+        /// <inheritdoc cref="RegisterMcpServer.Audience"/>
+        public Audience? Audience { get; init; }
     }
 
     /// <summary>Gets the card of an agent announced by any peer. Replies with <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
@@ -172,7 +185,11 @@ public static class ToolCommands
     /// <param name="Name">The capability name, which follows the same rules as a tool name.</param>
     /// <param name="Description">A description of the capability, written for agents.</param>
     /// <param name="Tags">Lowercase tags for discovery.</param>
-    public sealed record RegisterCapability(string Type, string Name, string Description, IReadOnlyList<string> Tags);
+    public sealed record RegisterCapability(string Type, string Name, string Description, IReadOnlyList<string> Tags)
+    {
+        /// <inheritdoc cref="RegisterMcpServer.Audience"/>
+        public Audience? Audience { get; init; }
+    }
 
     /// <summary>
     /// Withdraws a skill or agent of this peer and persists the change. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.
@@ -186,8 +203,8 @@ public static class ToolCommands
     public sealed record List;
 
     /// <summary>
-    /// Searches for tools in this peer's registry, then in the DHT, and then through gossip. Each stage has a time limit. The results are merged, filtered and
-    /// ranked. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
+    /// Searches for tools in this peer's registry, its circles, the DHT and the records received through gossip. The query is matched locally and is
+    /// never sent. Strangers' tools rank last. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Query">A natural-language description of the task, or a tool name.</param>
     /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags.</param>
@@ -301,8 +318,8 @@ public sealed record ToolList(IReadOnlyList<DiscoveredTool> Tools);
 /// <param name="Reason">The reason that no tools matched and a suggestion for changing the search, or null if tools were found.</param>
 public sealed record DiscoveryResult(IReadOnlyList<DiscoveredTool> Tools, IReadOnlyList<DiscoveryTier> Tiers, string? Reason);
 
-/// <summary>The statistics for one stage of a tool search: the registry, the DHT or gossip.</summary>
-/// <param name="Name">The tier name: "registry", "dht" or "gossip".</param>
+/// <summary>The statistics for one stage of a tool search: the registry, the circles, the DHT or gossip.</summary>
+/// <param name="Name">The tier name: "registry", "circle", "dht" or "gossip".</param>
 /// <param name="Found">The number of tools that this tier found and earlier tiers did not, before filtering.</param>
 /// <param name="Duration">The time spent searching the tier.</param>
 public sealed record DiscoveryTier(string Name, int Found, TimeSpan Duration);

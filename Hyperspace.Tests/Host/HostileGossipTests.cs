@@ -145,14 +145,14 @@ public class HostileGossipTests(TargetPeer target)
         var forged = neighbour.Sign(Runs, SignedRun(neighbour.Keys, Now)).Encoded.ToArray();
         target.PeerId.Bytes.Span.CopyTo(forged.AsSpan(2));
         await stream.WriteAsync(HostileNeighbor.Frame(forged));
-        var query = SignedEnvelope.Seal(
+        var record = SignedEnvelope.Seal(
             neighbour.Keys,
-            EnvelopeTypes.CapabilityQuery,
-            new CapabilityQuery { Query = "q" }.ToByteArray(),
+            EnvelopeTypes.Capabilities,
+            new CapabilityRecord { Sequence = 1 }.ToByteArray(),
             Now,
             TimeSpan.FromMinutes(1)
         );
-        var message = HostileNeighbor.Frame(neighbour.Sign(Topics.Capabilities, query.Bytes.Span).Encoded.Span);
+        var message = HostileNeighbor.Frame(neighbour.Sign(Topics.Capabilities, record.Bytes.Span).Encoded.Span);
         for (var i = 0; i < 10; i++)
         {
             await stream.WriteAsync(message);

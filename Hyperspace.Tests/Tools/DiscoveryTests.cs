@@ -3,8 +3,10 @@ using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.PubSub;
 using static Hyperspace.Tests.Tools.ToolRegistryStateTests;
@@ -199,12 +201,63 @@ public class DiscoveryTests
         );
 
     [Fact]
-    public void Dht_is_queried_for_tags_names_and_words()
+    public void Dht_is_queried_in_the_buckets_of_tags_names_and_words()
     {
         var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("Web-Research tool", ["Search"], null, null, 1, TimeSpan.FromSeconds(1)), _ =>
             MinReputationFilter.Unknown
         );
-        Assert.Equal(["search", "web-research", "tool", "web", "research"], plan!.GetRoutingTags());
+        string[] terms = ["search", "web-research", "tool", "web", "research"];
+        Assert.Equal(terms.Select(ProviderBuckets.ForTerm).Distinct().Order(StringComparer.Ordinal), plan!.GetBuckets());
+        Assert.Contains(ProviderBuckets.ForTerm("web-research"), ProviderBuckets.ForTools([Tool("server.Web-Research")]));
+        Assert.Empty(ProviderBuckets.ForTools([]));
+    }
+
+    [Fact]
+    public void Many_terms_share_each_bucket() =>
+        Assert.All(Enumerable.Range(0, 10_000).CountBy(i => ProviderBuckets.ForTerm($"term{i}")), bucket => Assert.InRange(bucket.Value, 15, 80));
+
+    [Fact]
+    public void Strangers_cannot_outrank_a_trusted_tool_or_lower_its_score()
+    {
+        var ranker = new DiscoveredToolRanker("review the code for defects", []);
+        var trusted = Found(Tool("lint", "Finds problems in code.")) with { Relation = PeerRelation.Member };
+        var strangers = Enumerable.Range(0, 500).Select(i => Found(Tool($"review-code-{i}", "Review the code for defects."))).ToList();
+        var matrix = strangers.ToDictionary(t => t.Id.Value, _ => new MatrixMessages.Match(1, 1));
+        Assert.Equal(Assert.Single(ranker.Rank([trusted], minScore: 0.1)), ranker.Rank([.. strangers, trusted], matrix, minScore: 0.1)[0]);
+    }
+
+    [Fact]
+    public void Strangers_never_evict_a_trusted_peer_from_the_cache()
+    {
+        using var friend = KeyPair.Generate();
+        var (roomy, full) = (Start(capacity: 2), Start(capacity: 1));
+        for (var i = 0; i < 5; i++)
+        {
+            using var stranger = KeyPair.Generate();
+            (roomy, full) = (roomy.AddOrUpdate(Of(stranger, 1), Now), full.AddOrUpdate(Of(stranger, 1), Now));
+            Assert.Equal(new HashSet<PeerId> { friend.PeerId, stranger.PeerId }, roomy.All.Select(known => known.Record.Peer).ToHashSet());
+            Assert.Equal(friend.PeerId, Assert.Single(full.All).Record.Peer);
+        }
+
+        CapabilityCache Start(int capacity) => new CapabilityCache(capacity, peer => peer == friend.PeerId).AddOrUpdate(Of(friend, 1), Now);
+    }
+
+    [Fact]
+    public void Circle_record_is_hidden_when_it_expires_or_its_author_is_blocked()
+    {
+        using var member = KeyPair.Generate();
+        var (time, directory) = (new Microsoft.Extensions.Time.Testing.FakeTimeProvider(Now), new Circles.FakePeerDirectory());
+        var indexed = new List<int>();
+        var store = new CapabilityStore(time, directory, record => indexed.Add(record.Tools.Count));
+        directory.Changed += store.OnDirectoryChanged;
+        store.AddCircleRecord(Of(member, 1), directory.AddCircle("team", member.PeerId.ToString()).Audience, Stamp);
+        directory.Set(member.PeerId.ToString(), PeerRelation.Blocked);
+        Assert.Null(store.FindInCircles(member.PeerId, "t"));
+        directory.Set(member.PeerId.ToString(), PeerRelation.Member);
+        Assert.NotNull(store.FindInCircles(member.PeerId, "t"));
+        Assert.Equal([1, 0, 1], indexed);
+        time.Advance(CapabilityRecords.Lifetime);
+        Assert.Empty(store.CircleRecords);
     }
 
     [Fact]
@@ -213,19 +266,16 @@ public class DiscoveryTests
         using KeyPair a = KeyPair.Generate(),
             b = KeyPair.Generate(),
             c = KeyPair.Generate();
-        var cache = new CapabilityCache(2).AddOrUpdate(Of(a, 2), DiscoveryTiers.Dht, Now).AddOrUpdate(Of(b, 1), DiscoveryTiers.Gossip, Now);
-        Assert.Equal(2UL, cache.AddOrUpdate(Of(a, 1), DiscoveryTiers.Gossip, Now).Find(a.PeerId)!.Record.Sequence);
-        Assert.Equal(
-            (3UL, DiscoveryTiers.Dht),
-            cache.AddOrUpdate(Of(a, 3), DiscoveryTiers.Gossip, Now).Find(a.PeerId) is { } known ? (known.Record.Sequence, known.Tier) : default
-        );
-        cache = cache.Touch(a.PeerId).AddOrUpdate(Of(c, 1), DiscoveryTiers.Gossip, Now);
+        var cache = new CapabilityCache(2, _ => false).AddOrUpdate(Of(a, 2), Now).AddOrUpdate(Of(b, 1), Now);
+        Assert.Equal(2UL, cache.AddOrUpdate(Of(a, 1), Now).Find(a.PeerId)!.Record.Sequence);
+        Assert.Equal(3UL, cache.AddOrUpdate(Of(a, 3), Now).Find(a.PeerId)!.Record.Sequence);
+        cache = cache.Touch(a.PeerId).AddOrUpdate(Of(c, 1), Now);
         Assert.Equal(2, cache.Count);
         Assert.Null(cache.Find(b.PeerId));
-        var renewed = cache.AddOrUpdate(Of(a, 4), DiscoveryTiers.Gossip, Now).AddOrUpdate(Of(b, 2), DiscoveryTiers.Gossip, Now);
+        var renewed = cache.AddOrUpdate(Of(a, 4), Now).AddOrUpdate(Of(b, 2), Now);
         Assert.Null(renewed.Find(c.PeerId));
         Assert.NotNull(renewed.Find(a.PeerId));
-        var refilled = renewed.Remove(a.PeerId).AddOrUpdate(Of(c, 2), DiscoveryTiers.Gossip, Now).AddOrUpdate(Of(a, 5), DiscoveryTiers.Gossip, Now);
+        var refilled = renewed.Remove(a.PeerId).AddOrUpdate(Of(c, 2), Now).AddOrUpdate(Of(a, 5), Now);
         Assert.Null(refilled.Find(b.PeerId));
         Assert.Equal(0, cache.Expire(Now + TimeSpan.FromSeconds(1)).Count);
     }
@@ -251,18 +301,17 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void Capability_records_and_queries_are_accepted_only_on_their_own_topics()
+    public void Only_public_capability_records_are_accepted_and_only_on_their_own_topics()
     {
         using KeyPair a = KeyPair.Generate(),
             b = KeyPair.Generate();
         var record = Sealed(a, 1);
-        var query = SignedEnvelope.Seal(a, EnvelopeTypes.CapabilityQuery, new byte[0], Stamp).Bytes;
+        var forCircle = SignedEnvelope.Seal(a, EnvelopeTypes.Capabilities, new byte[0], Stamp, audience: Audience.ForCircle(new string('a', 64))).Bytes;
         var other = SignedEnvelope.Seal(a, EnvelopeTypes.Trajectory, new byte[0], Stamp).Bytes;
         Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.Capabilities, record, Now, out _));
         Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.CapabilitiesFor(a.PeerId.ToString()), record, Now, out _));
         Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.CapabilitiesFor(b.PeerId.ToString()), record, Now, out _));
-        Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.Capabilities, query, Now, out _));
-        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.CapabilitiesFor(a.PeerId.ToString()), query, Now, out _));
+        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, forCircle, Now, out _));
         Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, other, Now, out _));
         Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, new byte[40], Now, out _));
     }

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -258,6 +259,36 @@ public class ToolRegistryStateTests
         Assert.Null(PersistAndReply(priced, free).Decide(omitted).Refusal);
     }
 
+    [Fact]
+    public void Audience_is_journaled_and_kept_when_a_later_registration_omits_it()
+    {
+        var server = Attach("a", "files", "read");
+        var skill = new ToolCommands.RegisterCapability("skill", "deploy", "Deploys.", []);
+        object[] commands =
+        [
+            new ToolCommands.Register(Tool("sum") with { Audience = Audience.Private }, Provider),
+            new ToolCommands.Register(Tool("sum", "changed"), Provider) { IsAudienceOmitted = true },
+            server with
+            {
+                Audience = Audience.Private,
+            },
+            server,
+            Follow(server, "read", "added"),
+            skill with
+            {
+                Audience = Audience.Private,
+            },
+            skill with
+            {
+                Description = "changed",
+            },
+        ];
+        var state = commands.Aggregate(ToolRegistryState.Empty, PersistAndReply);
+        Assert.Equal(["files.added", "files.read", "sum"], state.Tools.Where(t => t.Value.Definition.Audience.IsPrivate).Select(t => t.Key));
+        Assert.Equal(("changed", Audience.Private), (state.Described["skill/deploy"].Description, state.Described["skill/deploy"].Audience));
+        Assert.True(PersistAndReply(state, server with { Audience = Audience.Public }).Tools["files.read"].Definition.Audience.IsPublic);
+    }
+
     private static McpToolsListed Follow(AttachMcpServer server, params string[] tools) => new(server.Spec.Key, Attach("x", "server", tools).ListedTools);
 
     private static AttachMcpServer Attach(string command, string serverName, params string[] tools) =>
@@ -276,6 +307,7 @@ public class ToolRegistryStateTests
         {
             ToolCommands.Register register => state.Decide(register),
             ToolCommands.Unregister unregister => state.Decide(unregister),
+            ToolCommands.RegisterCapability describe => state.Decide(describe),
             McpToolsListed follow => state.Decide(follow),
             _ => state.Decide((AttachMcpServer)command),
         };

@@ -53,7 +53,6 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             : work.Length > 0 ? [GetToolName(work)]
             : [AgentTag];
 
-        // Discovery may query other peers, so the task's text is not included.
         var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0 };
         var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
         if (found.IsRefused)
@@ -61,9 +60,18 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             return found.Refusal;
         }
 
+        if (isTool && found.Value.Tools.FirstOrDefault(t => t.Definition.Name == work) is { IsTrusted: false })
+        {
+            return new Refusal(
+                ErrorCodes.NotFound,
+                $"Only strangers offer the tool '{work}', and a name never selects a stranger. The step was not sent or paid. "
+                    + "Use the full ID from tool.discover, or trust the provider with trust.set."
+            );
+        }
+
         List<DiscoveredTool> capable =
         [
-            .. found.Value.Tools.Where(t => isTool ? t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema)),
+            .. found.Value.Tools.Where(t => isTool ? t.IsTrusted && t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema)),
         ];
         List<DiscoveredTool> affordable = [.. capable.Where(IsAffordable)];
         List<DiscoveredTool> free = [.. affordable.Where(IsFree)];

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Reputation;
@@ -8,7 +9,7 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Common;
 
 /// <summary>The services required to serve a tool call. These services are available in every process of a peer.</summary>
-internal record ProviderServices(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time);
+internal record ProviderServices(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time, IPeerDirectory Directory);
 
 /// <summary>The peer services that the tool actors depend on.</summary>
 internal sealed record PeerServices(
@@ -19,5 +20,6 @@ internal sealed record PeerServices(
     IContentRouting Routing,
     HybridClock Clock,
     TimeProvider Time,
-    ITrust Trust
-) : ProviderServices(Identity, Options, Clock, Time);
+    ITrust Trust,
+    IPeerDirectory Directory
+) : ProviderServices(Identity, Options, Clock, Time, Directory);

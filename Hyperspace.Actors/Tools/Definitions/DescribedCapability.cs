@@ -1,3 +1,5 @@
+using Hyperspace.Contracts.Circles;
+
 namespace Hyperspace.Actors.Tools.Definitions;
 
 /// <summary>A skill or agent that this peer advertises to other peers.</summary>
@@ -7,6 +9,9 @@ namespace Hyperspace.Actors.Tools.Definitions;
 /// <param name="Tags">The lowercase tags.</param>
 internal sealed record DescribedCapability(string Type, string Name, string Description, IReadOnlyList<string> Tags)
 {
+    /// <summary>The peers that can discover the capability.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
+
     /// <summary>The capability's id without the leading peer id, in the form <c>{type}/{name}</c>.</summary>
     public string Path => $"{Type}/{Name}";
 }

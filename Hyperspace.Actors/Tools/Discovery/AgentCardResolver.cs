@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
@@ -26,7 +27,9 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
     {
         var request = Parse(call.Payload);
         await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
-        yield return new AgentCardReply { Json = catalog.State.Tools.GetValueOrDefault(request.Tool)?.Definition.Card?.Json ?? "" }.ToByteArray();
+        var tool = catalog.State.Tools.GetValueOrDefault(request.Tool)?.Definition;
+        var card = tool is not null && peer.Directory.IsInAudience(call.Caller.ToString(), tool.Audience) ? tool.Card : null;
+        yield return new AgentCardReply { Json = card?.Json ?? "" }.ToByteArray();
     }
 
     /// <summary>Looks up an agent's card. Returns an <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
@@ -43,9 +46,11 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
             var tool =
                 provider == catalog.Self
                     ? catalog.State.Tools.GetValueOrDefault(name)?.Definition
-                    : (await fetcher.GetAsync(provider, DiscoveryTiers.Dht, limit.Token).ConfigureAwait(false) ?? store.GetAndTouch(provider)?.Record)?.Find(
-                        name
-                    );
+                    : (
+                        store.FindInCircles(provider, name)
+                        ?? await fetcher.GetAsync(provider, limit.Token).ConfigureAwait(false)
+                        ?? store.GetAndTouch(provider)?.Record
+                    )?.Find(name);
             if (tool?.Card is not { } card)
             {
                 return tool is null

@@ -20,17 +20,16 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
 
     /// <summary>Returns a peer's record from the cache if it is fresh, and fetches it otherwise. Returns null if no record is found in time.</summary>
     /// <param name="provider">The peer whose record to get.</param>
-    /// <param name="tier">The discovery tier to record as the source.</param>
     /// <param name="cancellationToken">Cancels the wait. The fetch continues, because other callers may share it.</param>
-    public Task<PeerCapabilities?> GetAsync(PeerId provider, string tier, CancellationToken cancellationToken) =>
+    public Task<PeerCapabilities?> GetAsync(PeerId provider, CancellationToken cancellationToken) =>
         FindFresh(provider) is { } known
             ? Task.FromResult<PeerCapabilities?>(known)
-            : _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider, tier))).Value.WaitAsync(cancellationToken);
+            : _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider))).Value.WaitAsync(cancellationToken);
 
     private PeerCapabilities? FindFresh(PeerId provider) =>
         store.GetAndTouch(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < MaxCacheAge ? known.Record : null;
 
-    private async Task<PeerCapabilities?> FetchAsync(PeerId provider, string tier)
+    private async Task<PeerCapabilities?> FetchAsync(PeerId provider)
     {
         using var limit = new CancellationTokenSource(FetchTimeout, peer.Time);
         try
@@ -46,7 +45,7 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
             if (record is not null)
             {
                 peer.Switch.AddAddresses(provider, record.Addresses);
-                store.AddOrUpdate(record, tier);
+                store.AddOrUpdate(record);
             }
 
             return record;

@@ -1,55 +1,98 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// The signed record that advertises this peer's capabilities. The record is signed again when the tools or addresses change, and before it expires. The
-/// record's sequence number is the signing time in milliseconds, so the number keeps increasing across restarts and failovers.
+/// The signed records that advertise this peer's capabilities: one public record, and one for each circle that has capabilities. A record is signed again when
+/// the tools or addresses change, and before it expires. Its sequence number is the signing time in milliseconds, so the number keeps increasing across
+/// restarts and failovers.
 /// </summary>
 internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
 {
     private readonly Lock _gate = new();
+    private readonly Dictionary<Audience, (CapabilityRecord Content, DateTimeOffset SignedAt)> _circleRecords = [];
     private SignedEnvelope? _sealed;
     private ulong _sequence;
     private ToolRegistryState? _of;
     private string _addresses = "";
 
-    /// <summary>Returns this peer's capability record, signing a new one if necessary.</summary>
+    /// <summary>Returns this peer's public capability record, signing a new one if necessary.</summary>
     public SignedEnvelope Current()
     {
         lock (_gate)
         {
             var tools = catalog.State;
-            var addresses = peer.Switch.ListenAddresses;
-            var listed = string.Join(' ', addresses);
+            var listed = string.Join(' ', peer.Switch.ListenAddresses);
             var now = (ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds();
             var old = _sealed is null || now > _sealed.Time.WallMs + (ulong)(CapabilityRecords.Lifetime / 2).TotalMilliseconds;
             if (old || !ReferenceEquals(_of, tools) || listed != _addresses)
             {
-                var time = peer.Clock.Next();
-                _sequence = Math.Max(_sequence + 1, time.WallMs);
                 (_of, _addresses) = (tools, listed);
-                _sealed = CapabilityRecords.Seal(
-                    peer.Identity,
-                    CapabilityRecords.Build(peer.Identity, peer.Options, Dialable(addresses), Offered(), Described(), _sequence),
-                    time
-                );
+                _sealed = Seal(Build(Audience.Public), circle: null);
             }
 
             return _sealed!;
         }
     }
 
-    /// <summary>Returns the tools that other peers can call. The result is empty unless this peer runs with <c>--profile full</c>.</summary>
-    public IEnumerable<ToolDefinition> Offered() => peer.Options.Profile != PeerProfile.Full ? [] : catalog.State.Tools.Values.Select(t => t.Definition);
+    /// <summary>Signs the circle records that changed or will expire soon. When a circle's last capability is removed, an empty record withdraws it.</summary>
+    public IReadOnlyList<SignedEnvelope> TakeCircleUpdates()
+    {
+        lock (_gate)
+        {
+            var (now, updates) = (peer.Time.GetUtcNow(), new List<SignedEnvelope>());
+            var circles = peer.Directory.Circles.Select(circle => circle.Audience).ToList();
+            _circleRecords.Keys.Except(circles).ToList().ForEach(left => _circleRecords.Remove(left));
+            foreach (var circle in circles)
+            {
+                var content = Build(circle);
+                if (content.Tools.Count + content.Others.Count == 0)
+                {
+                    updates.AddRange(_circleRecords.Remove(circle) ? [Seal(content, circle)] : []);
+                }
+                else if (
+                    !_circleRecords.TryGetValue(circle, out var last)
+                    || !last.Content.Equals(content)
+                    || now - last.SignedAt > CapabilityRecords.Lifetime / 2
+                )
+                {
+                    _circleRecords[circle] = (content, now);
+                    updates.Add(Seal(content.Clone(), circle));
+                }
+            }
 
-    private IEnumerable<DescribedCapability> Described() => peer.Options.Profile != PeerProfile.Full ? [] : catalog.State.Described.Values;
+            return updates;
+        }
+    }
+
+    /// <summary>Returns the tools that have exactly the given audience. The result is empty unless this peer runs with <c>--profile full</c>.</summary>
+    public IEnumerable<ToolDefinition> Offered(Audience audience) => State.Tools.Values.Select(t => t.Definition).Where(t => t.Audience == audience);
+
+    private ToolRegistryState State => peer.Options.Profile == PeerProfile.Full ? catalog.State : ToolRegistryState.Empty;
+
+    private CapabilityRecord Build(Audience audience) =>
+        CapabilityRecords.Build(
+            peer.Identity,
+            peer.Options,
+            Dialable(peer.Switch.ListenAddresses),
+            Offered(audience),
+            State.Described.Values.Where(described => described.Audience == audience),
+            sequence: 0
+        );
+
+    private SignedEnvelope Seal(CapabilityRecord record, Audience? circle)
+    {
+        var time = peer.Clock.Next();
+        record.Sequence = _sequence = Math.Max(_sequence + 1, time.WallMs);
+        return CapabilityRecords.Seal(peer.Identity, record, time, circle);
+    }
 
     private static IEnumerable<Multiaddr> Dialable(IEnumerable<Multiaddr> addresses) =>
         addresses.Where(a => a.GetValue("ip4") != "0.0.0.0" && a.GetValue("ip6") != "::");

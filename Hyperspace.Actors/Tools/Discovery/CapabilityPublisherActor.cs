@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 
@@ -15,46 +17,39 @@ internal static class PublisherCommands
     /// A message that tells the publisher to publish this peer's capability record shortly. Sent when the tools change or a new peer connects.
     /// </summary>
     public sealed record Publish;
-
-    /// <summary>
-    /// A message that tells the publisher to answer another peer's search query. The answer is this peer's capability record, published on the topic
-    /// <c>hyperspace/capabilities</c>. The message is ignored if another query was answered within the last second.
-    /// </summary>
-    public sealed record Answer;
 }
 
 /// <summary>
-/// Publishes the record of this peer's capabilities to the DHT and over gossip. Also registers this peer in the DHT as a provider for every tag that its tools
-/// have. Bursts of changes are debounced, and failed DHT writes are retried.
+/// Publishes this peer's public capability record to the DHT and over gossip, and each circle's record to that circle. Also registers this peer in the
+/// <see cref="ProviderBuckets"/> of its public tools. Bursts of changes are debounced, and failed DHT writes are retried.
 /// </summary>
 internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan GossipInterval = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RoutingInterval = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan AnswerInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestRetry = TimeSpan.FromSeconds(30);
 
     private readonly PeerServices _peer;
     private readonly OwnRecord _own;
     private readonly IActorRef _gossip;
+    private readonly ICircleRecords _circles;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<string> _provided = new(StringComparer.Ordinal);
     private IDisposable? _observation;
-    private DateTimeOffset _answeredAt;
     private bool _routing;
     private bool _routeAgain;
     private int _failures;
 
     /// <summary>Creates the publisher. A peer has a publisher only if it runs with <c>--profile full</c>.</summary>
-    public CapabilityPublisherActor(PeerServices peer, OwnRecord own, IActorRef gossip)
+    public CapabilityPublisherActor(PeerServices peer, OwnRecord own, IActorRef gossip, ICircleRecords circles)
     {
         _peer = peer;
         _own = own;
         _gossip = gossip;
+        _circles = circles;
         Receive<PublisherCommands.Publish>(_ => Timers.StartSingleTimer(nameof(Debounce), Due.Instance, Debounce));
-        Receive<PublisherCommands.Answer>(_ => Answer());
         Receive<Due>(_ =>
         {
             Gossip();
@@ -89,18 +84,10 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         var record = _own.Current().Bytes.ToArray();
         _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesFor(_peer.Identity.PeerId.ToString()), record));
         _gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, record));
-    }
-
-    private void Answer()
-    {
-        var now = _peer.Time.GetUtcNow();
-        if (now - _answeredAt < AnswerInterval)
+        foreach (var update in _own.TakeCircleUpdates())
         {
-            return;
+            _ = _circles.PublishAsync(update);
         }
-
-        _answeredAt = now;
-        _gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, _own.Current().Bytes.ToArray()));
     }
 
     private void Route()
@@ -113,22 +100,22 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 
         _routing = true;
         var record = _own.Current().Bytes;
-        var tags = CapabilityRecords.GetTags(_own.Offered());
-        foreach (var gone in _provided.Except(tags).ToList())
+        var buckets = ProviderBuckets.ForTools(_own.Offered(Audience.Public));
+        foreach (var gone in _provided.Except(buckets).ToList())
         {
             _provided.Remove(gone);
-            _peer.Routing.Unprovide(CapabilityRecords.GetProviderKey(gone));
+            _peer.Routing.Unprovide(ProviderBuckets.GetKey(gone));
         }
 
-        RouteAsync(record, tags, _stopping.Token).PipeTo(Self, success: took => new Routed(tags, took, null), failure: e => new Routed(tags, 0, e));
+        RouteAsync(record, buckets, _stopping.Token).PipeTo(Self, success: took => new Routed(buckets, took, null), failure: e => new Routed(buckets, 0, e));
     }
 
-    private async Task<int> RouteAsync(ReadOnlyMemory<byte> record, IReadOnlyList<string> tags, CancellationToken cancellationToken)
+    private async Task<int> RouteAsync(ReadOnlyMemory<byte> record, IReadOnlyList<string> buckets, CancellationToken cancellationToken)
     {
         var took = await _peer.Routing.PutValueAsync(CapabilityRecords.GetDhtKey(_peer.Identity.PeerId), record, cancellationToken).ConfigureAwait(false);
-        foreach (var tag in tags)
+        foreach (var bucket in buckets)
         {
-            await _peer.Routing.ProvideAsync(CapabilityRecords.GetProviderKey(tag), cancellationToken).ConfigureAwait(false);
+            await _peer.Routing.ProvideAsync(ProviderBuckets.GetKey(bucket), cancellationToken).ConfigureAwait(false);
         }
 
         return took;
@@ -137,7 +124,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private void Finish(Routed routed)
     {
         _routing = false;
-        _provided.UnionWith(routed.Tags);
+        _provided.UnionWith(routed.Buckets);
         _failures = routed.Took > 0 ? 0 : _failures + 1;
         if (routed.Failure is not null)
         {
@@ -171,7 +158,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         public static readonly RouteTick Instance = new();
     }
 
-    private sealed record Routed(IReadOnlyList<string> Tags, int Took, Exception? Failure);
+    private sealed record Routed(IReadOnlyList<string> Buckets, int Took, Exception? Failure);
 
     private sealed class ConnectionObserver(IActorRef publisher) : ISwitchObserver
     {

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
@@ -7,6 +6,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -50,6 +50,7 @@ internal static class CapabilityRecords
 
     private const int EnvelopeOverhead = 512;
     private const int MaxAddresses = 32;
+    private const string CircleSlot = "capabilities";
     private const string KeyPrefix = "/hyperspace/peer/";
 
     /// <summary>Returns the DHT key of a peer's record.</summary>
@@ -61,23 +62,6 @@ internal static class CapabilityRecords
         var text = key.Length <= 256 ? Encoding.UTF8.GetString(key) : "";
         return text.StartsWith(KeyPrefix, StringComparison.Ordinal) && PeerId.TryParse(text[KeyPrefix.Length..], out var peer) ? peer : null;
     }
-
-    /// <summary>Returns the DHT key (a multihash) under which peers announce that they offer a given tag or tool name.</summary>
-    public static byte[] GetProviderKey(string tag) => [0x12, 0x20, .. SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace/cap/" + tag))];
-
-    /// <summary>
-    /// Returns the tags to announce in the DHT for a set of tools. Each tool contributes its capability tags and its full name. An MCP tool also contributes
-    /// its name without the server prefix.
-    /// </summary>
-    public static IReadOnlyList<string> GetTags(IEnumerable<ToolDefinition> tools, int maxCount = 512) =>
-        [
-            .. tools
-                .SelectMany(t => t.Capabilities.Append(t.Name.ToLowerInvariant()).Append(t.Name[(t.Name.LastIndexOf('.') + 1)..].ToLowerInvariant()))
-                .Where(t => t.Length > 0)
-                .Distinct(StringComparer.Ordinal)
-                .Order(StringComparer.Ordinal)
-                .Take(maxCount),
-        ];
 
     /// <summary>
     /// Builds this peer's capability record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until the record fits. Agent cards are
@@ -156,9 +140,9 @@ internal static class CapabilityRecords
     /// <summary>Returns this peer's payment terms.</summary>
     public static PaymentTerms GetPaymentTerms(PeerIdentity identity, PeerOptions options) => AcceptedPaymentTerms.GetTerms(identity, options);
 
-    /// <summary>Creates a signed envelope for a record.</summary>
-    public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time) =>
-        SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.Capabilities, record.ToByteArray(), time, Lifetime);
+    /// <summary>Creates a signed envelope for a record. The record is public unless a circle is specified.</summary>
+    public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time, Audience? circle = null) =>
+        SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.Capabilities, record.ToByteArray(), time, Lifetime, circle, circle is null ? "" : CircleSlot);
 
     /// <summary>Verifies and parses an untrusted record. Returns null and sets the reason if the record is invalid.</summary>
     public static PeerCapabilities? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason) =>
@@ -185,7 +169,12 @@ internal static class CapabilityRecords
                 return null;
             }
 
-            var tools = record.Tools.Select(ToolDescriptors.FromWire).OfType<ToolDefinition>().DistinctBy(t => t.Name).ToList();
+            var tools = record
+                .Tools.Select(ToolDescriptors.FromWire)
+                .OfType<ToolDefinition>()
+                .DistinctBy(t => t.Name)
+                .Select(t => t with { Audience = envelope.Audience })
+                .ToList();
             return new PeerCapabilities(
                 envelope.Author,
                 record.Sequence,
@@ -201,7 +190,8 @@ internal static class CapabilityRecords
                     .. record
                         .Others.Select(o => ToolDefinitionValidation.Normalize(new DescribedCapability(o.Type, o.Name, o.Description, [.. o.Tags])).Capability)
                         .OfType<DescribedCapability>()
-                        .DistinctBy(d => d.Path),
+                        .DistinctBy(d => d.Path)
+                        .Select(d => d with { Audience = envelope.Audience }),
                 ],
             };
         }

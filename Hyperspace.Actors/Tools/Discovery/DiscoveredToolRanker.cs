@@ -33,8 +33,10 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     private readonly Dictionary<ToolDefinition, double[]> _wordMatches = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>
-    /// Returns the matching tools, best first. Scores are greater than 0 and at most 1. Ties are broken by reputation, then in favor of local tools, then by
-    /// id. If capabilities are given, a tool must have at least one of them. Without a query or capabilities, all tools match.
+    /// Returns the matching tools: first those of this peer, circle members and trusted peers, then those of strangers. Each group is scored separately and
+    /// sorted best first, so that strangers cannot lower a trusted tool's score by making its words common. Scores are greater than 0 and at most 1. Ties are
+    /// broken by reputation, then in favor of local tools, then by id. If capabilities are given, a tool must have at least one of them. Without a query or
+    /// capabilities, all tools match.
     /// </summary>
     /// <param name="tools">The tools to rank.</param>
     /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
@@ -43,6 +45,12 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
         IReadOnlyCollection<DiscoveredTool> tools,
         IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null,
         double minScore = 0
+    ) => [.. RankGroup([.. tools.Where(t => t.IsTrusted)], matrix, minScore), .. RankGroup([.. tools.Where(t => !t.IsTrusted)], matrix, minScore)];
+
+    private IEnumerable<DiscoveredTool> RankGroup(
+        IReadOnlyCollection<DiscoveredTool> tools,
+        IReadOnlyDictionary<string, MatrixMessages.Match>? matrix,
+        double minScore
     )
     {
         var candidates = _requestedTags.Count == 0 ? tools : [.. tools.Where(t => CountMatchingTags(t) > 0)];
@@ -74,7 +82,7 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
             ranked[i] = ranked[i] with { Tool = ranked[i].Tool with { Score = Math.Round(best, 6) } };
         }
 
-        return [.. ranked.Select(r => r.Tool)];
+        return ranked.Select(r => r.Tool);
     }
 
     /// <summary>Splits a query into lowercase words.</summary>

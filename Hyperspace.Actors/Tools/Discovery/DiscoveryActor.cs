@@ -7,48 +7,31 @@ using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Transport;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and caches the capability records that arrive over gossip. When a query from the
-/// network matches a local tool, this actor answers by triggering the publication of the local capability record. At most
+/// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and caches the capability records that arrive over gossip. At most
 /// <see cref="MaxConcurrentDiscoveries"/> searches run concurrently.
 /// </summary>
 internal sealed class DiscoveryActor : HandlerActor
 {
     private const int MaxConcurrentDiscoveries = 64;
-    private const int MaxSeenQueries = 1024;
     private readonly ToolDiscovery _discovery;
-    private readonly OwnRecord _localRecord;
     private readonly PeerServices _peer;
     private readonly CapabilityStore _store;
     private readonly IPriceQuotes _prices;
-    private readonly IActorRef? _publisher;
     private readonly IActorRef _gossip;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Queue<string> _seenQueryOrder = new();
-    private readonly HashSet<string> _seenQueryIds = new(StringComparer.Ordinal);
     private int _running;
 
-    /// <summary>Creates the actor. The publisher is null unless this peer runs with <c>--profile full</c>.</summary>
-    public DiscoveryActor(
-        ToolDiscovery discovery,
-        OwnRecord localRecord,
-        PeerServices peer,
-        CapabilityStore store,
-        IPriceQuotes prices,
-        IActorRef? publisher,
-        IActorRef gossip
-    )
+    /// <summary>Creates the actor.</summary>
+    public DiscoveryActor(ToolDiscovery discovery, PeerServices peer, CapabilityStore store, IPriceQuotes prices, IActorRef gossip)
     {
         _discovery = discovery;
-        _localRecord = localRecord;
         _peer = peer;
         _store = store;
         _prices = prices;
-        _publisher = publisher;
         _gossip = gossip;
         Receive<ToolCommands.Discover>(Discover);
         Receive<Finished>(finished =>
@@ -105,41 +88,11 @@ internal sealed class DiscoveryActor : HandlerActor
 
     private void OnGossip(GossipReceived message)
     {
-        if (CapabilityGossip.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is not { } received || received.Envelope.Author == _peer.Identity.PeerId)
-        {
-            return;
-        }
-
-        if (received.Record is { } record)
+        if (CapabilityGossip.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is { } record && record.Peer != _peer.Identity.PeerId)
         {
             _peer.Switch.AddAddresses(record.Peer, record.Addresses);
-            _store.AddOrUpdate(record, DiscoveryTiers.Gossip);
+            _store.AddOrUpdate(record);
         }
-        else if (received.Query is { } query && TryMarkSeen(received.Envelope.Id) && MatchesLocalTools(query))
-        {
-            _publisher?.Tell(new PublisherCommands.Answer());
-        }
-    }
-
-    private bool MatchesLocalTools(CapabilityQuery query) =>
-        new DiscoveredToolRanker(query.Query, query.Capabilities)
-            .Rank([.. _localRecord.Offered().Select(t => new DiscoveredTool(new(t.Name), t, "", 0, 0, DiscoveryTiers.Registry))])
-            .Count > 0;
-
-    private bool TryMarkSeen(string id)
-    {
-        if (!_seenQueryIds.Add(id))
-        {
-            return false;
-        }
-
-        _seenQueryOrder.Enqueue(id);
-        if (_seenQueryOrder.Count > MaxSeenQueries)
-        {
-            _seenQueryIds.Remove(_seenQueryOrder.Dequeue());
-        }
-
-        return true;
     }
 
     private sealed record Finished(IActorRef ReplyTo, object Response);

@@ -2,6 +2,7 @@ using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -12,6 +13,7 @@ namespace Hyperspace.Actors.Tools.Discovery;
 internal static class DiscoveryTiers
 {
     public const string Registry = "registry";
+    public const string Circle = "circle";
     public const string Dht = "dht";
     public const string Gossip = "gossip";
 }
@@ -23,7 +25,9 @@ internal static class DiscoveryTiers
 internal sealed class DiscoveryPlan
 {
     public const int MaxLimit = 200;
-    private const int MaxKeys = 64;
+
+    // Each bucket discloses eight bits about the query.
+    private const int MaxBuckets = 8;
     private readonly ToolCommands.Discover _command;
     private readonly Func<string, double> _reputationOf;
     private readonly Func<string, bool>? _hasNegativeEvidence;
@@ -42,7 +46,7 @@ internal sealed class DiscoveryPlan
     private const double GoodMatchScore = 0.5;
 
     /// <summary>Whether the search matches every known tool, because the request specifies no query words and no capability tags.</summary>
-    public bool MatchesAll => DiscoveredToolRanker.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
+    private bool MatchesAll => DiscoveredToolRanker.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
     /// <summary>
     /// Whether the search has found enough good matches to stop. Weak matches do not count, because a source that has not been queried yet may have better
@@ -86,33 +90,35 @@ internal sealed class DiscoveryPlan
         };
 
     /// <summary>
-    /// Returns the tags to look up in the DHT: the requested capabilities and the words of the query. A hyphenated word is split into its parts. The whole word
-    /// is also included, because it may be a tool name.
+    /// Returns the <see cref="ProviderBuckets"/> to look up in the DHT: those of the requested tags, and then those of the query's longest words. A hyphenated
+    /// word counts both whole and in parts, because it may be a tool name. The buckets are sorted, so that they do not disclose the order of the words.
     /// </summary>
-    public IReadOnlyList<string> GetRoutingTags()
+    public IReadOnlyList<string> GetBuckets()
     {
         var query = (_command.Query ?? "").ToLowerInvariant();
-        var pieces = query.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var words = query.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Concat(DiscoveredToolRanker.GetWords(query));
         return
         [
             .. _command
-                .Capabilities.Concat(pieces.Where(p => p.Length <= ToolDefinitionValidation.MaxNameLength))
-                .Concat(DiscoveredToolRanker.GetWords(query))
+                .Capabilities.Concat(words.OrderByDescending(word => word.Length))
+                .Select(ProviderBuckets.ForTerm)
                 .Distinct(StringComparer.Ordinal)
-                .Take(MaxKeys),
+                .Take(MaxBuckets)
+                .Order(StringComparer.Ordinal),
         ];
     }
 
     /// <summary>
     /// Adds the tools that were found in one search source (tier), such as the DHT. If a tool was already found in another source, the earlier entry is kept.
+    /// The tools of a blocked provider are ignored.
     /// </summary>
-    public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools)
+    public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools, PeerRelation relation = PeerRelation.Stranger)
     {
         var (peerId, reputation) = (provider.ToString(), _reputationOf(provider.ToString()));
-        foreach (var tool in tools)
+        foreach (var tool in relation == PeerRelation.Blocked ? [] : tools)
         {
             var id = ToolDefinitionValidation.CreateId(provider, tool.Name);
-            _found.TryAdd(id, new DiscoveredTool(id, tool, peerId, reputation, 0, tier));
+            _found.TryAdd(id, new DiscoveredTool(id, tool, peerId, reputation, 0, tier) { Relation = relation });
         }
     }
 
@@ -137,17 +143,17 @@ internal sealed class DiscoveryPlan
             GetMatches(matrix, _command.MinScore),
             GetMatches(matrix, minScore: 0).FirstOrDefault(),
             hasNoPeers,
-            IsTrusted
+            IsReputable
         );
 
     private IReadOnlyList<DiscoveredTool> GetEligibleMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) =>
-        [.. GetMatches(matrix, _command.MinScore).Where(t => IsTrusted(t) && IsAffordable(t.Definition.Price))];
+        [.. GetMatches(matrix, _command.MinScore).Where(t => IsReputable(t) && IsAffordable(t.Definition.Price))];
 
     private IReadOnlyList<DiscoveredTool> GetMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, double minScore) =>
         _ranking.Rank(_found.Values, matrix, minScore);
 
     // This peer's own tools are exempt from the reputation filter.
-    private bool IsTrusted(DiscoveredTool tool) =>
+    private bool IsReputable(DiscoveredTool tool) =>
         tool.Tier == DiscoveryTiers.Registry
         || MinReputationFilter.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
 

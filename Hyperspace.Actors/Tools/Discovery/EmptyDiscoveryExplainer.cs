@@ -15,18 +15,18 @@ internal static class EmptyDiscoveryExplainer
     /// <param name="matches">The matching tools, best first. The command's filters excluded all of them.</param>
     /// <param name="nearest">The best tool below the minimum score, or null if no tool is related to the query.</param>
     /// <param name="hasNoPeers">Whether this peer has no connected peers.</param>
-    /// <param name="isTrusted">Returns whether a tool's provider meets the minimum reputation.</param>
+    /// <param name="isReputable">Returns whether a tool's provider meets the minimum reputation.</param>
     public static string Explain(
         ToolCommands.Discover command,
         int knownCount,
         IReadOnlyList<DiscoveredTool> matches,
         DiscoveredTool? nearest,
         bool hasNoPeers,
-        Func<DiscoveredTool, bool> isTrusted
+        Func<DiscoveredTool, bool> isReputable
     )
     {
         var text =
-            matches.Count > 0 ? DescribeFilteredMatches(command, matches, isTrusted)
+            matches.Count > 0 ? DescribeFilteredMatches(command, matches, isReputable)
             : knownCount == 0 ? "No tools were found."
             : nearest is null ? $"{FormatToolCount(knownCount)} known, but none matches the query."
             : string.Create(
@@ -37,14 +37,14 @@ internal static class EmptyDiscoveryExplainer
         return hasNoPeers && matches.Count == 0 ? $"{text} {NoPeersHint}" : text;
     }
 
-    private static string DescribeFilteredMatches(ToolCommands.Discover command, IReadOnlyList<DiscoveredTool> matches, Func<DiscoveredTool, bool> isTrusted)
+    private static string DescribeFilteredMatches(ToolCommands.Discover command, IReadOnlyList<DiscoveredTool> matches, Func<DiscoveredTool, bool> isReputable)
     {
-        var trusted = matches.Where(isTrusted).ToList();
-        var otherCurrencyCount = trusted.Count(t => t.Definition.Price.Currency != command.MaxPrice?.Currency);
+        var reputable = matches.Where(isReputable).ToList();
+        var otherCurrencyCount = reputable.Count(t => t.Definition.Price.Currency != command.MaxPrice?.Currency);
         List<(int Count, string Why)> reasons =
         [
-            (matches.Count - trusted.Count, string.Create(CultureInfo.InvariantCulture, $"below minReputation {command.MinReputation}")),
-            (trusted.Count - otherCurrencyCount, $"above maxPrice {command.MaxPrice}"),
+            (matches.Count - reputable.Count, string.Create(CultureInfo.InvariantCulture, $"below minReputation {command.MinReputation}")),
+            (reputable.Count - otherCurrencyCount, $"above maxPrice {command.MaxPrice}"),
             (otherCurrencyCount, $"priced in a different currency than maxPrice {command.MaxPrice}"),
         ];
         reasons.RemoveAll(r => r.Count == 0);

@@ -46,7 +46,10 @@ internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self, TimeProvid
                 Audience = t.Audience,
             })
             .Concat(
-                described.Select(d => new Capability(ToolDefinitionValidation.CreateId(peer, d.Path).Value, d.Type, d.Name, d.Description, d.Tags, provider))
+                described.Select(d => new Capability(ToolDefinitionValidation.CreateId(peer, d.Path).Value, d.Type, d.Name, d.Description, d.Tags, provider)
+                {
+                    Audience = d.Audience,
+                })
             );
         matrix?.Tell(new MatrixMessages.Offered(provider, [.. capabilities], expires));
     }

@@ -1,28 +1,19 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>Executes a <see cref="DiscoveryPlan"/> by querying each source of tools in turn. Each source gets a share of the timeout.</summary>
-internal sealed class ToolDiscovery(
-    PeerServices peer,
-    ToolCatalog catalog,
-    CapabilityStore store,
-    CapabilityFetcher fetcher,
-    IActorRef gossip,
-    IActorRef? matrix
-)
+internal sealed class ToolDiscovery(PeerServices peer, ToolCatalog catalog, CapabilityStore store, CapabilityFetcher fetcher, IActorRef? matrix)
 {
     private const int MaxProviders = 32;
-    private const int MaxConcurrentFetches = 8;
     private const double DhtTimeShare = 0.6;
     private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan GossipTimeout = TimeSpan.FromSeconds(1);
@@ -39,17 +30,19 @@ internal sealed class ToolDiscovery(
         var tiers = new List<DiscoveryTier>();
         var started = peer.Time.GetTimestamp();
         await QueryTierAsync(DiscoveryTiers.Registry, command.Timeout, _ => QueryRegistryAsync(plan)).ConfigureAwait(false);
+        if (peer.Directory.Circles.Count > 0)
+        {
+            await QueryTierAsync(DiscoveryTiers.Circle, command.Timeout, _ => QueryCirclesAsync(plan)).ConfigureAwait(false);
+        }
+
         if (!plan.IsSatisfied)
         {
             await QueryTierAsync(DiscoveryTiers.Dht, GetRemainingTime() * DhtTimeShare, token => QueryDhtAsync(plan, token)).ConfigureAwait(false);
         }
 
-        if (!plan.IsSatisfied)
-        {
-            var remaining = GetRemainingTime();
-            await QueryTierAsync(DiscoveryTiers.Gossip, remaining < GossipTimeout ? remaining : GossipTimeout, token => QueryGossipAsync(plan, command, token))
-                .ConfigureAwait(false);
-        }
+        // This tier always runs. Otherwise, strangers could hide a trusted peer's tools by satisfying the plan or by using up the time.
+        var gossipTime = TimeSpan.FromTicks(Math.Clamp(GetRemainingTime().Ticks, TimeSpan.TicksPerMillisecond, GossipTimeout.Ticks));
+        await QueryTierAsync(DiscoveryTiers.Gossip, gossipTime, token => QueryGossipAsync(plan, token)).ConfigureAwait(false);
 
         var matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
         var best = plan.GetBestMatches(matches);
@@ -100,32 +93,34 @@ internal sealed class ToolDiscovery(
 
     private Task QueryRegistryAsync(DiscoveryPlan plan)
     {
-        plan.Add(DiscoveryTiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
+        Add(plan, DiscoveryTiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
+        return Task.CompletedTask;
+    }
+
+    private Task QueryCirclesAsync(DiscoveryPlan plan)
+    {
+        AddCircleRecords(plan);
         return Task.CompletedTask;
     }
 
     private async Task QueryDhtAsync(DiscoveryPlan plan, CancellationToken cancellationToken)
     {
-        if (plan.MatchesAll)
-        {
-            AddCached(plan, DiscoveryTiers.Dht);
-            return;
-        }
-
-        using var slots = new SemaphoreSlim(MaxConcurrentFetches);
         var providers = new HashSet<PeerId> { catalog.Self };
         var gate = new Lock();
-        await Task.WhenAll(plan.GetRoutingTags().Select(QueryTagAsync)).ConfigureAwait(false);
-
-        async Task QueryTagAsync(string tag)
+        await Task.WhenAll(plan.GetBuckets().Select(QueryBucketAsync)).ConfigureAwait(false);
+        if (!plan.IsSatisfied)
         {
-            await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await QueryBucketAsync(ProviderBuckets.All).ConfigureAwait(false);
+        }
+
+        // A bucket also contains unrelated providers, so an unreachable provider must not delay the others.
+        async Task QueryBucketAsync(string bucket)
+        {
+            var fetches = new List<Task>();
             try
             {
                 await foreach (
-                    var provider in peer
-                        .Routing.FindProvidersAsync(CapabilityRecords.GetProviderKey(tag), MaxProviders, cancellationToken)
-                        .ConfigureAwait(false)
+                    var provider in peer.Routing.FindProvidersAsync(ProviderBuckets.GetKey(bucket), MaxProviders, cancellationToken).ConfigureAwait(false)
                 )
                 {
                     lock (gate)
@@ -137,52 +132,61 @@ internal sealed class ToolDiscovery(
                     }
 
                     peer.Switch.AddAddresses(provider.Peer, provider.Addresses);
-                    if (await fetcher.GetAsync(provider.Peer, DiscoveryTiers.Dht, cancellationToken).ConfigureAwait(false) is { } record)
-                    {
-                        lock (gate)
-                        {
-                            plan.Add(DiscoveryTiers.Dht, record.Peer, record.Tools);
-                        }
-                    }
+                    fetches.Add(FetchAsync(provider.Peer));
                 }
             }
             finally
             {
-                slots.Release();
+                await Task.WhenAll(fetches).ConfigureAwait(false);
+            }
+        }
+
+        async Task FetchAsync(PeerId provider)
+        {
+            if (await fetcher.GetAsync(provider, cancellationToken).ConfigureAwait(false) is { } record)
+            {
+                lock (gate)
+                {
+                    Add(plan, DiscoveryTiers.Dht, record.Peer, record.Tools);
+                }
             }
         }
     }
 
-    private async Task QueryGossipAsync(DiscoveryPlan plan, ToolCommands.Discover command, CancellationToken cancellationToken)
+    // Nothing is published. A provider that has just connected or changed its tools sends its record unasked, so the search waits briefly for such records.
+    private async Task QueryGossipAsync(DiscoveryPlan plan, CancellationToken cancellationToken)
     {
-        AddCached(plan, DiscoveryTiers.Gossip);
-        if (plan.IsSatisfied)
-        {
-            return;
-        }
-
-        var query = CapabilityQueries.Seal(
-            peer.Identity,
-            command.Query ?? "",
-            command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolDefinitionValidation.IsValidCapability),
-            peer.Clock.Next()
-        );
-        gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, query.Bytes.ToArray()), ActorRefs.NoSender);
-        while (!plan.IsSatisfied)
+        var includeStrangers = !plan.IsSatisfied;
+        var missing = peer.Switch.ConnectedPeers.Where(other => peer.Directory.IsTrusted(other.ToString()) && store.GetAndTouch(other) is null);
+        await ((Task)Task.WhenAll(missing.Select(other => fetcher.GetAsync(other, cancellationToken)))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (true)
         {
             var nextChange = store.NextChange;
-            AddCached(plan, DiscoveryTiers.Gossip);
+            AddCircleRecords(plan);
+            foreach (var known in store.Current.All.Where(known => includeStrangers || peer.Directory.IsTrusted(known.Record.Peer.ToString())))
+            {
+                Add(plan, DiscoveryTiers.Gossip, known.Record.Peer, known.Record.Tools);
+            }
+
+            if (plan.IsSatisfied)
+            {
+                return;
+            }
+
+            // WaitAsync ignores the token if the next record has already arrived, which is always the case during a flood.
+            cancellationToken.ThrowIfCancellationRequested();
             await nextChange.WaitAsync(cancellationToken).ConfigureAwait(false);
-            AddCached(plan, DiscoveryTiers.Gossip);
         }
     }
 
-    // When all tools are requested, each record is attributed to the tier that first found it.
-    private void AddCached(DiscoveryPlan plan, string tier)
+    private void AddCircleRecords(DiscoveryPlan plan)
     {
-        foreach (var known in store.Current.All.Where(k => !plan.MatchesAll || tier == DiscoveryTiers.Gossip || k.Tier == tier))
+        foreach (var record in store.CircleRecords)
         {
-            plan.Add(tier, known.Record.Peer, known.Record.Tools);
+            Add(plan, DiscoveryTiers.Circle, record.Peer, record.Tools);
         }
     }
+
+    private void Add(DiscoveryPlan plan, string tier, PeerId provider, IEnumerable<ToolDefinition> tools) =>
+        plan.Add(tier, provider, tools, peer.Directory.GetRelation(provider.ToString()));
 }

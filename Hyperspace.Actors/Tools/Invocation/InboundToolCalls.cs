@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
@@ -83,11 +84,12 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
 
     /// <summary>
     /// Finds a tool that this peer offers and validates the call's parameters. Also checks that a streaming tool is called as a stream, and that any other tool
-    /// is not. Returns the tool or a refusal.
+    /// is not. Returns the tool or a refusal. A caller outside the tool's audience gets the same refusal as for a missing tool. Without a calling peer, as in
+    /// an HTTP sale, only public tools are found.
     /// </summary>
-    public (RegisteredTool? Tool, Refusal? Refusal) Find(string name, string parameters, bool streams)
+    public (RegisteredTool? Tool, Refusal? Refusal) Find(string name, string parameters, bool streams, PeerId? caller = null)
     {
-        if (peer.Options.Profile != PeerProfile.Full || !catalog.State.Tools.TryGetValue(name, out var tool))
+        if (peer.Options.Profile != PeerProfile.Full || !catalog.State.Tools.TryGetValue(name, out var tool) || !IsOfferedTo(caller, tool.Definition))
         {
             return (
                 null,
@@ -111,6 +113,9 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
 
         return catalog.Schemas.Validate(tool.Definition.InputSchema, parameters) is { } invalid ? (null, invalid) : (tool, null);
     }
+
+    private bool IsOfferedTo(PeerId? caller, ToolDefinition tool) =>
+        tool.Audience.IsPublic || (caller is not null && peer.Directory.IsInAudience(caller.ToString(), tool.Audience));
 
     /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
     public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, CancellationToken cancellationToken) =>

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
@@ -58,6 +60,16 @@ internal sealed class InvocationServices(
     public Refusal? ValidatePrice(PeerId provider, string tool, ToolPrice price, ToolPrice? maxPrice) =>
         PriceLimits.Validate(price, maxPrice, maxPrice is null ? prices.Find(ToolDefinitionValidation.CreateId(provider, tool)) : null);
 
+    /// <summary>Returns a refusal if a call would send a recognized secret to a stranger, or null if the parameters may be sent.</summary>
+    public Refusal? ValidateDisclosure(PeerId provider, string parameters) =>
+        !peer.Directory.IsTrusted(provider.ToString()) && SecretDetection.FindKindInJson(parameters) is { } kind
+            ? new Refusal(
+                ErrorCodes.OperationDenied,
+                $"The parameters contain a secret ({kind}), and the provider {provider} is a stranger. Nothing was sent or paid. "
+                    + "Remove the secret, or trust the provider with trust.set."
+            )
+            : null;
+
     /// <summary>Records the price that was paid for a tool. Later calls that set no maximum price may pay up to this amount.</summary>
     public void RecordPaidPrice(PeerId provider, string tool, ToolPrice price)
     {
@@ -102,6 +114,11 @@ internal sealed class InvocationServices(
     /// </summary>
     public async Task<PeerCapabilities?> GetCapabilityRecordAsync(PeerId provider, string tool, CancellationToken deadline)
     {
+        if (store.FindInCircles(provider, tool) is { } circleRecord)
+        {
+            return circleRecord;
+        }
+
         if (store.GetAndTouch(provider)?.Record is { } known)
         {
             if (known.Find(tool) is not null)
@@ -115,7 +132,7 @@ internal sealed class InvocationServices(
 
         try
         {
-            return await fetcher.GetAsync(provider, DiscoveryTiers.Dht, deadline).ConfigureAwait(false);
+            return await fetcher.GetAsync(provider, deadline).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {

@@ -30,6 +30,12 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
 
     protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
+        if (Services.ValidateDisclosure(provider, Command.Params) is { } denied)
+        {
+            respond(await TraceAndRefuseAsync(denied).ConfigureAwait(false));
+            return;
+        }
+
         var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
         var definition = record?.Find(name);
         if (definition is not null && Services.Catalog.Schemas.Validate(definition.InputSchema, Command.Params) is { } invalid)

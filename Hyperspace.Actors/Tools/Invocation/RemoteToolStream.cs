@@ -38,6 +38,12 @@ internal sealed class RemoteToolStream(
 
     protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
+        if (Services.ValidateDisclosure(provider, Command.Params) is { } denied)
+        {
+            respond(await TraceAndRefuseAsync(denied).ConfigureAwait(false));
+            return;
+        }
+
         var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
         if (record?.Find(name) is not { } tool)
         {

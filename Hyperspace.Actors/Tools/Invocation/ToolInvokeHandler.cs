@@ -88,7 +88,7 @@ internal sealed partial class ToolInvokeHandler(
             yield break;
         }
 
-        var (tool, refusal) = calls.Find(request.Tool, request.Params, streams: false);
+        var (tool, refusal) = calls.Find(request.Tool, request.Params, streams: false, call.Caller);
         if (tool is null)
         {
             // A stored outcome remains valid after the tool is changed or removed.

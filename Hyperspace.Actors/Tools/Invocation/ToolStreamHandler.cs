@@ -84,7 +84,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
             yield break;
         }
 
-        var (tool, refusal) = calls.Find(request.Tool, request.Params, streams: true);
+        var (tool, refusal) = calls.Find(request.Tool, request.Params, streams: true, call.Caller);
         if (tool is null)
         {
             yield return Refused(refusal!);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -35,7 +36,7 @@ internal static class MemberToolsExtensions
 
     /// <summary>
     /// Configures a cluster member to serve the calls that the gateway routes to it. Requires the services <see cref="PeerIdentity"/>,
-    /// <see cref="PeerOptions"/>, <see cref="HybridClock"/> and <see cref="TimeProvider"/>.
+    /// <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="IPeerDirectory"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemberTools(this AkkaConfigurationBuilder builder) =>
         builder
@@ -46,7 +47,8 @@ internal static class MemberToolsExtensions
                         resolver.GetService<PeerIdentity>(),
                         resolver.GetService<PeerOptions>(),
                         resolver.GetService<HybridClock>(),
-                        resolver.GetService<TimeProvider>()
+                        resolver.GetService<TimeProvider>(),
+                        resolver.GetService<IPeerDirectory>()
                     );
                     var cluster = PeerCluster.For(system)!;
                     var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));

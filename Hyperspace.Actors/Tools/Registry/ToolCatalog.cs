@@ -42,7 +42,7 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     /// <summary>The number of times that <see cref="State"/> has been set.</summary>
     public long Version => Interlocked.Read(ref _version);
 
-    /// <summary>The registered tools, which other peers can discover and call.</summary>
+    /// <summary>The registered tools of all audiences.</summary>
     public ToolRegistryState State
     {
         get => _state;

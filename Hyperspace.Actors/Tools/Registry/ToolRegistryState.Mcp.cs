@@ -4,6 +4,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -30,6 +31,9 @@ internal sealed record AttachMcpServer(
 
     /// <inheritdoc cref="ToolCommands.Register.IsPriceOmitted"/>
     public bool IsPriceOmitted { get; init; }
+
+    /// <inheritdoc cref="ToolCommands.RegisterMcpServer.Audience"/>
+    public Audience? Audience { get; init; }
 }
 
 /// <summary>The current tool list of a registered MCP server.</summary>
@@ -56,12 +60,14 @@ internal sealed partial record ToolRegistryState
             );
         }
 
-        if (command.IsPriceOmitted && RefuseIfPriced(Tools.Values.Concat(Withdrawn.Values).Where(tool => GetServerKey(tool) == key)) is { } priced)
+        var replaced = Tools.Values.Concat(Withdrawn.Values).Where(tool => GetServerKey(tool) == key).ToList();
+        if (command.IsPriceOmitted && RefuseIfPriced(replaced) is { } priced)
         {
             return priced;
         }
 
-        var offer = new McpOffer(command.Price, command.Capabilities) { IsStateless = command.IsStateless };
+        var audience = command.Audience ?? replaced.FirstOrDefault()?.Definition.Audience ?? Audience.Public;
+        var offer = new McpOffer(command.Price, command.Capabilities) { IsStateless = command.IsStateless, Audience = audience };
         var prefix = Servers.TryGetValue(key, out var known) ? known.Prefix : FindUnusedPrefix(command.ServerName);
         var server = new McpServerAdded(command.Spec, prefix) { AllToolsOffer = command.SelectedTools is null ? offer : null };
         var (added, skipped) = CreateToolEvents(server, offer, command.ListedTools.Where(t => command.SelectedTools?.Contains(t.Name) != false));
@@ -146,7 +152,10 @@ internal sealed partial record ToolRegistryState
             var (definition, refusal) = tool.UnusableReason is { } reason
                 ? (null, new Refusal(ErrorCodes.InvalidParams, $"The bridge cannot run this tool: {reason}."))
                 : ToolDefinitionValidation.Normalize(
-                    new ToolDefinition(CreateMcpToolName(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price),
+                    new ToolDefinition(CreateMcpToolName(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price)
+                    {
+                        Audience = offer.Audience,
+                    },
                     serverValidates: true
                 );
             if (definition is null)

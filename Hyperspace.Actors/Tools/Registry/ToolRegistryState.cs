@@ -3,6 +3,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -35,6 +36,9 @@ internal sealed record McpOffer(Amount Price, IReadOnlyList<string> Capabilities
 {
     /// <summary>Whether the MCP server keeps no state between calls.</summary>
     public bool IsStateless { get; init; }
+
+    /// <summary>The peers that can discover and call the server's tools.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
 }
 
 /// <summary>An event that records that an MCP server was removed because none of its tools remain registered.</summary>
@@ -100,6 +104,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             );
         }
 
+        capability = capability with { Audience = command.Audience ?? known?.Audience ?? Audience.Public };
         var same = known is not null && known with { Tags = [] } == capability with { Tags = [] } && known.Tags.SequenceEqual(capability.Tags);
         return same ? ToolDecision.Accepted(capability.Path) : ToolDecision.Accepted(capability.Path, new CapabilityDescribed(capability));
     }

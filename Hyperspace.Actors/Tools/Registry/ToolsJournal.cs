@@ -94,9 +94,11 @@ internal static class ToolsJournal
             Name = described.Name,
             Description = described.Description,
             Tags = { described.Tags },
+            Audience = described.Audience.Value,
         };
 
-    private static DescribedCapability FromEntry(DescribedEntry entry) => new(entry.Type, entry.Name, entry.Description, [.. entry.Tags]);
+    private static DescribedCapability FromEntry(DescribedEntry entry) =>
+        new(entry.Type, entry.Name, entry.Description, [.. entry.Tags]) { Audience = new Audience(entry.Audience) };
 
     private static McpServerEntry ToEntry(McpServerAdded server) =>
         new()
@@ -115,6 +117,7 @@ internal static class ToolsJournal
                     Currency = all.Price.Currency.Code,
                     Capabilities = { all.Capabilities },
                     IsStateless = all.IsStateless,
+                    Audience = all.Audience.Value,
                 },
         };
 
@@ -130,6 +133,10 @@ internal static class ToolsJournal
         {
             AllToolsOffer = entry.All is not { } all
                 ? null
-                : new McpOffer(new Amount(all.PriceMicro, Currency.Parse(all.Currency)), [.. all.Capabilities]) { IsStateless = all.IsStateless },
+                : new McpOffer(new Amount(all.PriceMicro, Currency.Parse(all.Currency)), [.. all.Capabilities])
+                {
+                    IsStateless = all.IsStateless,
+                    Audience = new Audience(all.Audience),
+                },
         };
 }

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -92,7 +93,10 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
                 [ToolFolders.PrivateSetting] = local.ReadsFiles,
             }
             select new RegisteredTool(
-                new ToolDefinition(local.Name, local.Description, local.Capabilities, tool.InputSchema.Trim(), Amount.Zero(Currency.Usdc)),
+                new ToolDefinition(local.Name, local.Description, local.Capabilities, tool.InputSchema.Trim(), Amount.Zero(Currency.Usdc))
+                {
+                    Audience = Audience.Private,
+                },
                 new ToolProvider(Type, configuration.ToJsonString())
             ),
         ];

@@ -64,7 +64,7 @@ internal sealed partial class HttpToolSeller(
             return SaleResponses.Refused(InboundToolCalls.ShuttingDown);
         }
 
-        var requestedTool = catalog.State.Tools.GetValueOrDefault(request.Tool);
+        var requestedTool = catalog.State.Tools.GetValueOrDefault(request.Tool) is { Definition.Audience.IsPublic: true } publicTool ? publicTool : null;
         if (request.QueryParameters is { } query)
         {
             request = request with { Parameters = catalog.Schemas.ConvertQuery(requestedTool?.Definition.InputSchema ?? "", query) };

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Tools;
@@ -13,7 +14,7 @@ internal static class A2aMethods
     // Fetching an agent card can require trying two URLs.
     private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(25);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory) =>
         [
             ApiMethod.Create(
                 async (Dto.BridgeAnnounceA2AAgent request, CancellationToken ct) =>
@@ -26,6 +27,7 @@ internal static class A2aMethods
                     )
                     {
                         IsPriceOmitted = request.Price is null,
+                        Audience = ToolMethods.ResolveAudience(directory, request.Audience),
                     };
                     var announced = await actors.AskAsync<ActorKeys.Tools, AgentAnnounced>(announce, AnnounceTimeout, ct);
                     return new Dto.AnnouncedAgent(announced.ToolId, announced.Note);

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Text.Json;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
@@ -67,7 +69,7 @@ internal static class ApiResults
             MapAll(session.Trace, From)
         );
 
-    public static Dto.Tool From(DiscoveredTool tool) =>
+    public static Dto.Tool From(DiscoveredTool tool, IPeerDirectory directory) =>
         new(
             tool.Id.Value,
             tool.Definition.Name,
@@ -80,7 +82,16 @@ internal static class ApiResults
             tool.PeerId,
             tool.Reputation,
             RoundScore(tool.Score),
-            tool.Tier
+            tool.Tier,
+            tool.Relation switch
+            {
+                PeerRelation.Self => "own",
+                PeerRelation.Member => "circle",
+                PeerRelation.Trusted => "trusted",
+                _ => "stranger",
+            },
+            directory.GetDisplayName(tool.PeerId),
+            directory.GetAudienceName(tool.Definition.Audience)
         );
 
     /// <summary>Converts the result of a tool call to its API record.</summary>

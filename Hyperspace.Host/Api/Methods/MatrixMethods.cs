@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Tools;
@@ -10,7 +11,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>matrix.*</c> API methods, which search all known tools, skills and agents, and record feedback on the search results.</summary>
 internal static class MatrixMethods
 {
-    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory) =>
         [
             ApiMethod.Create(
                 async (Dto.MatrixSearch request, CancellationToken ct) =>
@@ -24,7 +25,10 @@ internal static class MatrixMethods
             ApiMethod.Create(
                 async (Dto.MatrixRegister request, CancellationToken ct) =>
                 {
-                    var describe = new ToolCommands.RegisterCapability(request.Type, request.Name, request.Description, request.Tags ?? []);
+                    var describe = new ToolCommands.RegisterCapability(request.Type, request.Name, request.Description, request.Tags ?? [])
+                    {
+                        Audience = ToolMethods.ResolveAudience(directory, request.Audience),
+                    };
                     return new Dto.CapabilityName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(describe, cancellationToken: ct)).ToolId);
                 }
             ),

@@ -1,9 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
@@ -26,7 +28,7 @@ internal static class ToolMethods
     // Store a provider's settings as they were passed, without nulls for omitted fields.
     private static readonly JsonSerializerOptions ProviderJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system, IPeerDirectory directory) =>
         [
             ApiMethod.Create(
                 async (Dto.ToolRegister request, CancellationToken ct) =>
@@ -38,9 +40,16 @@ internal static class ToolMethods
                         request.InputSchema.GetRawText(),
                         (request.Price ?? 0).ToAmount(request.Currency),
                         request.PerTokens
-                    );
+                    )
+                    {
+                        Audience = ResolveAudience(directory, request.Audience) ?? Audience.Public,
+                    };
                     var provider = new ToolProvider(request.Provider.Type, JsonSerializer.Serialize(request.Provider, ProviderJsonOptions));
-                    var register = new ToolCommands.Register(definition, provider) { IsPriceOmitted = request.Price is null };
+                    var register = new ToolCommands.Register(definition, provider)
+                    {
+                        IsPriceOmitted = request.Price is null,
+                        IsAudienceOmitted = request.Audience is null,
+                    };
                     return new Dto.ToolName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct)).ToolId);
                 }
             ),
@@ -60,7 +69,9 @@ internal static class ToolMethods
             ),
             ApiMethod.Create(
                 async (Dto.ToolList _, CancellationToken ct) =>
-                    ApiResults.MapAll((await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools, ApiResults.From)
+                    ApiResults.MapAll((await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools, tool =>
+                        ApiResults.From(tool, directory)
+                    )
             ),
             ApiMethod.Create(
                 async (Dto.ToolDiscover request, CancellationToken ct) =>
@@ -78,7 +89,7 @@ internal static class ToolMethods
                         MinScore = request.MinScore,
                     };
                     var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, timeout + TimeoutMargin, ct);
-                    var tools = ApiResults.MapAll(found.Tools, ApiResults.From);
+                    var tools = ApiResults.MapAll(found.Tools, tool => ApiResults.From(tool, directory));
                     return request.Explain
                         ? new Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>(
                             new Dto.Discovery(
@@ -126,6 +137,7 @@ internal static class ToolMethods
                         IsPriceOmitted = request.Price is null,
                         IsStateless = request.Stateless,
                         Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox),
+                        Audience = ResolveAudience(directory, request.Audience),
                         StartTimeout =
                             request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms)
                             : isCommand ? StdioStartTimeout
@@ -152,6 +164,9 @@ internal static class ToolMethods
                 }
             ),
         ];
+
+    /// <summary>Resolves the <c>audience</c> parameter of a registration. Returns null if it was omitted: tools ignore the default circle.</summary>
+    public static Audience? ResolveAudience(IPeerDirectory directory, string? name) => name is null ? null : CircleMethods.ResolveAudience(directory, name);
 
     // Clients send their working folder with every call. Tools that read files check whether this peer can access it.
     private static string? ValidateFolder(string? folder) =>

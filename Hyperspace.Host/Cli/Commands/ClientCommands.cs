@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -16,6 +17,8 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The commands that call a running peer.</summary>
 internal static class ClientCommands
 {
+    private const int MaxStrangerDescriptionLength = 200;
+
     public static IEnumerable<Command> All() =>
         [
             StatusCommand.Create(),
@@ -58,7 +61,7 @@ internal static class ClientCommands
         maxPrice.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
         var command = new Command(
             "discover",
-            "Find tools on the network. Searches the local registry, then the distributed hash table (DHT), then other peers through gossip."
+            "Find tools on this peer, in your circles and on the network. Strangers' tools are listed last. The query is never sent to other peers."
         )
         {
             query,
@@ -98,7 +101,7 @@ internal static class ClientCommands
             {
                 if (reason is null)
                 {
-                    Print.Table(result, ["id", "price", "currency", "tier", "score", "description"]);
+                    PrintDiscovered(result!.AsArray());
                 }
                 else
                 {
@@ -106,6 +109,21 @@ internal static class ClientCommands
                 }
             }
         );
+    }
+
+    private static void PrintDiscovered(JsonArray tools)
+    {
+        foreach (var tool in tools)
+        {
+            var trust = tool!["trust"]!.GetValue<string>();
+            tool["from"] = trust == "circle" && tool["providerName"]?.GetValue<string>() is { Length: > 0 } name ? $"{name} (circle)" : trust;
+            if (trust == "stranger")
+            {
+                tool["description"] = UntrustedText.ToLine(tool["description"]!.GetValue<string>(), MaxStrangerDescriptionLength);
+            }
+        }
+
+        Print.Table(tools, ["id", "from", "price", "currency", "score", "description"]);
     }
 
     private static Command Invoke()

@@ -15,7 +15,7 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The commands for tool providers: <c>hyperspace tools</c> and <c>hyperspace income</c>.</summary>
 internal static class ToolsCommand
 {
-    private static readonly string[] Columns = ["name", "price", "currency", "capabilities", "description"];
+    private static readonly string[] Columns = ["name", "price", "currency", "audience", "capabilities", "description"];
 
     public static IEnumerable<Command> All() => [Tools(), Income()];
 
@@ -45,7 +45,7 @@ internal static class ToolsCommand
         };
         var schema = new Option<FileInfo?>("--schema") { Description = "A file with the JSON Schema of the tool's parameters (default: accept any object)." };
         var tokens = new Option<int>("--per-tokens") { Description = ApiHelp.For<ToolRegister>(nameof(ToolRegister.PerTokens)) };
-        var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
+        var (price, tags, audience) = (CreatePriceOption(), CreateCapabilityOption(), CreateAudienceOption());
         var command = new Command("add", "Offer a tool that is backed by your HTTP server or by a built-in tool.")
         {
             name,
@@ -58,6 +58,7 @@ internal static class ToolsCommand
             tokens,
             price,
             tags,
+            audience,
         };
         return command.WithApiCall(
             async (parsed, client, ct) =>
@@ -78,6 +79,7 @@ internal static class ToolsCommand
                         ["description"] = parsed.GetValue(description),
                         ["inputSchema"] = parsed.GetValue(schema) is { } file ? ReadSchema(file) : [],
                         ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
+                        ["audience"] = parsed.GetValue(audience),
                         ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
                         ["perTokens"] = parsed.GetValue(tokens),
                         ["provider"] = new JsonObject
@@ -92,12 +94,15 @@ internal static class ToolsCommand
                     ct
                 );
             },
-            (parsed, result) => PrintOffered(result!["toolId"], parsed.GetValue(price))
+            (parsed, result) => PrintOffered(result!["toolId"], parsed.GetValue(price), parsed.GetValue(audience))
         );
     }
 
-    private static void PrintOffered(JsonNode? toolId, string? price) =>
-        Console.Out.WriteLine($"Offered as {toolId} {(ParseAmount(price ?? "0").GetValue<decimal>() == 0 ? "free of charge" : $"for {price} USDC")}.");
+    private static void PrintOffered(JsonNode? toolId, string? price, string? audience)
+    {
+        var terms = ParseAmount(price ?? "0").GetValue<decimal>() == 0 ? "free of charge" : $"for {price} USDC";
+        Console.Out.WriteLine($"Offered as {toolId} {terms}{(audience is null ? "" : $" (audience: {audience})")}.");
+    }
 
     private static Command Price()
     {
@@ -162,7 +167,7 @@ internal static class ToolsCommand
         {
             Description = "Run the server command without a sandbox. The server can then read all of your files, including the peer's keys.",
         };
-        var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
+        var (price, tags, audience) = (CreatePriceOption(), CreateCapabilityOption(), CreateAudienceOption());
         return new Command("import", "Offer tools from an MCP server. Importing the same server again replaces the tools that you selected before.")
         {
             server,
@@ -175,6 +180,7 @@ internal static class ToolsCommand
             noSandbox,
             price,
             tags,
+            audience,
         }.WithApiCall(
             (parsed, client, ct) =>
             {
@@ -197,16 +203,17 @@ internal static class ToolsCommand
                         ["noSandbox"] = parsed.GetValue(noSandbox),
                         ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
                         ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
+                        ["audience"] = parsed.GetValue(audience),
                     },
                     ct
                 );
             },
-            (parsed, result) => PrintImported(result, parsed.GetValue(price)),
+            (parsed, result) => PrintImported(result, parsed.GetValue(price), parsed.GetValue(audience)),
             progressMessage: "Starting the MCP server (npx and uvx download it on first use)"
         );
     }
 
-    private static void PrintImported(JsonNode? result, string? price)
+    private static void PrintImported(JsonNode? result, string? price, string? audience)
     {
         if (result!["available"] is JsonArray available)
         {
@@ -216,7 +223,7 @@ internal static class ToolsCommand
 
         foreach (var id in result["toolIds"]!.AsArray())
         {
-            PrintOffered(id, price);
+            PrintOffered(id, price, audience);
         }
 
         foreach (var withdrawn in result["withdrawn"]!.AsArray())
@@ -290,6 +297,12 @@ internal static class ToolsCommand
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         return price;
     }
+
+    private static Option<string?> CreateAudienceOption() =>
+        new("--audience")
+        {
+            Description = "The peers that can find and call the tool: public, private or a circle's name (default: public, or the replaced tool's audience).",
+        };
 
     private static Option<string[]> CreateCapabilityOption() =>
         new("--capability") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };

@@ -39,6 +39,7 @@ internal static partial class CliErrorTranslator
             ["tool.list"] = "tools list",
             ["tool.register"] = "tools add",
             ["tool.unregister"] = "tools remove",
+            ["trust.set"] = "trust",
         };
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using Hyperspace.Actors.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -66,6 +67,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             return ErrorResult("There is no earlier result to continue. Make the call without 'part' first.");
         }
 
+        var isStranger = Caller.Directory.IsStrangerTool(toolId);
         var key = storedKey ?? Caller.CallId ?? Guid.CreateVersion7().ToString("N");
         run.StoreIdempotencyKey(call, key);
         var session = await run.GetSessionIdAsync(cancellationToken);
@@ -86,10 +88,10 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
                 run.RemoveIdempotencyKey(call);
             }
 
-            throw ToAgentError(e);
+            throw ToAgentError(e, isStranger);
         }
 
-        var parts = McpResultSplitter.Split(result.Ok ? result.Content : result.Error ?? "The tool failed without an error message.");
+        var parts = Split(result.Ok ? result.Content : result.Error ?? "The tool failed without an error message.", isStranger);
         var part = Math.Clamp(requestedPart, 1, parts.Count);
 
         // A paid failure may be a response that was lost in transit. Keep the key, so that repeating the call requests that response once more.
@@ -112,7 +114,10 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
         foreach (var block in result.Blocks.Where(b => part == 1 && b.GetProperty("type").GetString() != "text"))
         {
-            response.Content.Add(block.Deserialize<ContentBlock>(McpJsonUtilities.DefaultOptions)!);
+            response.Content.Add(
+                (isStranger ? StrangerTools.KeepMedia(block) : block)?.Deserialize<ContentBlock>(McpJsonUtilities.DefaultOptions)
+                    ?? new TextContentBlock { Text = "An attachment was omitted, because only images and audio are accepted from strangers." }
+            );
         }
 
         return response;
@@ -138,44 +143,70 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     {
         var session = await run.GetSessionIdAsync(cancellationToken);
         var remaining = (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Budget.Remaining;
-        var result = await run.Api.CallAsync(new ToolStream(toolId, session, remaining, parameters), cancellationToken);
-        if (!result.Ok)
+        var isStranger = Caller.Directory.IsStrangerTool(toolId);
+        StreamResult result;
+        try
         {
-            return ErrorResult(result.Error ?? "The stream was interrupted.");
+            result = await run.Api.CallAsync(new ToolStream(toolId, session, remaining, parameters), cancellationToken);
+        }
+        catch (HyperspaceException e)
+        {
+            throw ToAgentError(e, isStranger);
         }
 
-        var parts = McpResultSplitter.Split(result.Content ?? "");
+        if (!result.Ok)
+        {
+            return ErrorResult(Split(result.Error ?? "The stream was interrupted.", isStranger)[0]);
+        }
+
+        var parts = Split(result.Content ?? "", isStranger);
         return TextResult(parts.Count == 1 ? parts[0] : $"{parts[0]}\n[truncated: a streamed result has no further parts; request less output from the tool]");
     }
 
-    /// <summary>Resolves a tool ID or a bare tool name to a tool ID.</summary>
-    private static async Task<(string Id, Client.Api.Tool? Tool)> ResolveToolAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
+    // Quoting makes text longer, so it precedes the split. A later part may begin in the middle of a line, and needs its own prefix.
+    private static IReadOnlyList<string> Split(string output, bool isStranger) =>
+        isStranger
+            ? [.. McpResultSplitter.Split(UntrustedText.Quote(output)).Select((part, i) => $"{StrangerTools.OutputHeader}\n{(i == 0 ? "" : "> ")}{part}")]
+            : McpResultSplitter.Split(output);
+
+    /// <summary>Resolves a tool ID or a bare tool name to a tool ID. A name prefers this peer's own tool, and never resolves to a stranger's tool.</summary>
+    private async Task<(string Id, Client.Api.Tool? Tool)> ResolveToolAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
     {
-        var matches = run.FindDiscoveredTools(nameOrId);
-        if (matches.Count == 0 && !nameOrId.Contains('/', StringComparison.Ordinal))
+        var named = run.FindDiscoveredTools(nameOrId);
+        if (nameOrId.Contains('/', StringComparison.Ordinal))
         {
-            // The model may know the name from a playbook, or from before the peer restarted.
-            var found = (await run.Api.CallAsync(new ToolDiscover(nameOrId), cancellationToken)).List!;
-            matches = [.. found.Where(t => t.Name == nameOrId)];
+            return (nameOrId, named is [var known] ? known : null);
         }
 
+        if (named.All(IsStranger))
+        {
+            // The model may know the name from a playbook, or from before the peer restarted.
+            named = [.. (await run.Api.CallAsync(new ToolDiscover(nameOrId), cancellationToken)).List!.Where(t => t.Name == nameOrId)];
+        }
+
+        List<Client.Api.Tool> matches = named.FirstOrDefault(t => t.Trust == "own") is { } own ? [own] : [.. named.Where(t => !IsStranger(t))];
         return matches switch
         {
             [var only] => (only.Id, only),
-            [] when nameOrId.Contains('/', StringComparison.Ordinal) => (nameOrId, null),
+            [] when named.Count > 0 => throw new HyperspaceException(
+                $"Only strangers offer a tool named '{nameOrId}', and a name never selects a stranger. Nothing was sent or paid. "
+                    + "Call find_tools and pass the full ID that follows \"tool:\", or ask the user to run 'hyperspace trust PEER'."
+            ),
             [] => throw new HyperspaceException($"Tool '{nameOrId}' not found. Call find_tools and pass the ID that follows \"tool:\"."),
             _ => throw new HyperspaceException(
                 $"The tool name '{nameOrId}' is ambiguous. Pass one of these IDs: "
                     + $"{string.Join(", ", matches.Select(t => $"{t.Id} ({t.Price} {t.Currency})"))}."
             ),
         };
+
+        bool IsStranger(Client.Api.Tool tool) => Caller.Directory.IsStrangerTool(tool.Id);
     }
 
     /// <summary>
     /// Rewrites an error so that it suggests a fix that an MCP agent can apply. This is needed because the peer's own error messages are written for callers of
     /// the API.
     /// </summary>
-    private static HyperspaceException ToAgentError(HyperspaceException error) =>
+    private static HyperspaceException ToAgentError(HyperspaceException error, bool isStranger) =>
         error.Code switch
         {
             ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired => new HyperspaceException(
@@ -190,7 +221,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
                 error.Code,
                 error
             ),
-            _ => error,
+            _ => isStranger ? StrangerTools.Mark(error) : error,
         };
 
     private static JsonElement ParseArguments(string text)

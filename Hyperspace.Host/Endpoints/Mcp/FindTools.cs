@@ -11,6 +11,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <summary>The <c>find_tools</c> MCP tool, which returns the network tools that match a task, with the details that a model needs to call them.</summary>
 internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, caller)
 {
+    private const int MaxStrangersAfterTrusted = 2;
+
     private static readonly Tool Definition = Define(
         "find_tools",
         "Search the network when you need a tool for a task. Returns each match's ID, price and argument schema for call_tool.",
@@ -34,8 +36,10 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
             return TextResult($"No matching tools found. {found.Reason}");
         }
 
+        var byStranger = found.Tools.ToLookup(tool => Caller.Directory.IsStrangerTool(tool.Id));
+        var strangers = byStranger[false].Any() ? byStranger[true].Take(MaxStrangersAfterTrusted) : byStranger[true];
         var output = new StringBuilder();
-        foreach (var tool in found.Tools)
+        foreach (var tool in byStranger[false].Concat(strangers))
         {
             run.AddDiscoveredTool(tool);
             var text = Describe(tool);
@@ -50,13 +54,17 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         return TextResult(output.ToString().TrimEnd());
     }
 
-    private static string Describe(Client.Api.Tool tool)
+    private string Describe(Client.Api.Tool tool)
     {
+        var (description, schema) = Caller.Directory.IsStrangerTool(tool.Id)
+            ? (StrangerTools.FormatDescription(tool.Description), $"arguments (untrusted): {StrangerTools.ShortenSchema(tool.InputSchema).GetRawText()}")
+            : (Truncation.ToLength(tool.Description, 600), $"arguments: {Truncation.ToLength(tool.InputSchema?.GetRawText() ?? "{}", 6000)}");
+        var source = tool.Trust == "circle" && tool.ProviderName is { Length: > 0 } name ? $"circle member {name}" : tool.Trust;
         return $"""
-            {tool.Name} ({PinnedTool.FormatPrice(tool)})
+            {tool.Name} ({PinnedTool.FormatPrice(tool)}) [{source}]
               tool: {tool.Id}
-              {Truncation.ToLength(tool.Description, 600)}
-              arguments: {Truncation.ToLength(tool.InputSchema?.GetRawText() ?? "{}", 6000)}
+              {description}
+              {schema}
             """;
     }
 

@@ -26,7 +26,7 @@ internal sealed partial class PinnedTool : AgentTool
     /// <param name="approvedFingerprint">The approved fingerprint from <see cref="ComputeFingerprint"/>, or null to accept the current definition.</param>
     /// <param name="caller">The calling agent.</param>
     public PinnedTool(Client.Api.Tool tool, string? approvedFingerprint, AgentCaller caller)
-        : base(CreateDefinition(tool), caller) => (_tool, _approvedFingerprint) = (tool, approvedFingerprint);
+        : base(CreateDefinition(tool, caller.Directory.IsStrangerTool(tool.Id)), caller) => (_tool, _approvedFingerprint) = (tool, approvedFingerprint);
 
     /// <summary>Computes a fingerprint of a tool's description and input schema, as 16 hex digits.</summary>
     public static string ComputeFingerprint(Client.Api.Tool tool) =>
@@ -60,14 +60,17 @@ internal sealed partial class PinnedTool : AgentTool
     protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) =>
         CallTool.DescribeProgressAsync(run, _tool.Id, cancellationToken);
 
-    private static Tool CreateDefinition(Client.Api.Tool tool)
+    private static Tool CreateDefinition(Client.Api.Tool tool, bool isStranger)
     {
         var name = InvalidNameCharacters().Replace(tool.Name.ToLowerInvariant(), "_");
+        var (description, schema) = isStranger
+            ? (StrangerTools.FormatDescription(tool.Description), StrangerTools.ShortenSchema(tool.InputSchema))
+            : (tool.Description[..Math.Min(tool.Description.Length, MaxDescriptionLength)], tool.InputSchema);
         return new Tool
         {
             Name = name[..Math.Min(name.Length, MaxNameLength)],
-            Description = $"{tool.Description[..Math.Min(tool.Description.Length, MaxDescriptionLength)]} ({FormatPrice(tool)})",
-            InputSchema = JsonSerializer.SerializeToElement(McpSchemaSimplifier.ToCompatibleSchema(tool.InputSchema)),
+            Description = $"{description} ({FormatPrice(tool)})",
+            InputSchema = JsonSerializer.SerializeToElement(McpSchemaSimplifier.ToCompatibleSchema(schema)),
             Annotations = new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true },
         };
     }

@@ -30,9 +30,12 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
 
         var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
         var budget = session.Budget;
-        var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : Truncation.ToLength(s.Error ?? "failed", 200))}, {s.Cost} {budget.Currency}");
+        var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : DescribeFailure(s))}, {s.Cost} {budget.Currency}");
         return TextResult($"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{string.Concat(calls.TakeLast(50))}");
     }
+
+    private string DescribeFailure(TraceStep step) =>
+        step.Error is null || Caller.Directory.IsStrangerCall(step) ? "failed" : Truncation.ToLength(step.Error, 200);
 
     private sealed record Arguments([property: JsonPropertyName("task_id")] string? TaskId = null);
 }

@@ -62,6 +62,7 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
             var session = uri.StartsWith(UriPrefix, StringComparison.Ordinal)
                 ? await api.CallAsync(new StateGet(uri[UriPrefix.Length..]), cancellationToken)
                 : throw new HyperspaceException($"Resource '{uri}' not found. Session URIs have the form {UriPrefix}ID.");
+            session = session with { Trace = session.Trace.Select(step => caller.Directory.IsStrangerCall(step) ? StrangerTools.Mark(step) : step).ToList() };
             return new ReadResourceResult
             {
                 Contents =

@@ -22,6 +22,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     {
         await Task.WhenAll(_buyer.InitializeAsync(), _seller.InitializeAsync());
         await _buyer.CallAsync("node.connect", new() { ["multiaddr"] = _seller.Peer.Address.ToString() });
+        await _buyer.CallAsync("trust.set", new() { ["peerId"] = _seller.Peer.PeerId });
     }
 
     public Task DisposeAsync() => Task.WhenAll(_buyer.DisposeAsync(), _seller.DisposeAsync());

@@ -63,6 +63,7 @@ public sealed class McpStdioProxyTests(PaidPeerFixture seller) : IClassFixture<P
         await SendRequestAsync("initialize", new() { ["protocolVersion"] = "2025-11-25" });
         await StatusAsync();
         await _api.CallAsync(new NodeConnect(seller.Peer.Address.ToString()));
+        await _api.CallAsync(new TrustSet(seller.Peer.PeerId));
 
         // The seller announces its tools shortly after the connection is established.
         await Eventually.TrueAsync(async () => (await CallAsync("find_tools", new() { ["task"] = "slow" })).Contains("slow (0.01", StringComparison.Ordinal));

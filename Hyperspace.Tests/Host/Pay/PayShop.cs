@@ -17,6 +17,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Endpoints.Pay;
@@ -127,6 +128,8 @@ internal sealed class PayShop : IAsyncDisposable
                     .Empty.Tools.Add("echo", Tool("echo", 1000))
                     .Add("other", Tool("other", 1000))
                     .Add("free", Tool("free", 0))
+                    .Add("team", ForCircle(Tool("team", 1000)))
+                    .Add("team-stream", ForCircle(Tool("team-stream", 1000), perTokens: 1))
                     .Add("typed", Tool("typed", 1000, TypedSchema)),
                 ToolRegistryState.Empty.Servers
             ),
@@ -134,7 +137,7 @@ internal sealed class PayShop : IAsyncDisposable
         };
         var outcomes = new ToolResultCache(PaidOutcomes.For(_engine.System));
         var calls = new InboundToolCalls(
-            new ProviderServices(null!, options, null!, TimeProvider.System),
+            new ProviderServices(null!, options, null!, TimeProvider.System, new Circles.FakePeerDirectory()),
             catalog,
             _ => { },
             new CallLog(NullLogger.Instance, TimeProvider.System)
@@ -170,6 +173,12 @@ internal sealed class PayShop : IAsyncDisposable
           "limit":{"anyOf":[{"type":"integer"},{"type":"null"}]},
           "ids":{"type":"array","items":{"$ref":"#/$defs/id"}},"tags":{"type":"array","items":{"type":"string"}},"level":{"enum":[1,2]}}}
         """;
+
+    private static RegisteredTool ForCircle(RegisteredTool tool, int perTokens = 0) =>
+        tool with
+        {
+            Definition = tool.Definition with { Audience = Audience.ForCircle(new string('a', 64)), PerTokens = perTokens },
+        };
 
     private static RegisteredTool Tool(
         string name,

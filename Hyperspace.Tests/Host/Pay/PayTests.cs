@@ -224,6 +224,8 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotFound, (await _shop.PostAsync("nothing")).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await _shop.PostAsync("free")).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await _shop.PostAsync("local")).StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await _shop.PostAsync("team")).StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await _shop.PostAsync("team-stream")).StatusCode);
         Assert.Equal(HttpStatusCode.BadRequest, (await _shop.PostAsync(body: "{}")).StatusCode);
         Assert.Equal(HttpStatusCode.BadRequest, (await _shop.PostAsync(body: "nonsense")).StatusCode);
         Assert.Equal(HttpStatusCode.BadRequest, (await _shop.PostAsync(key: "two words")).StatusCode);

@@ -50,7 +50,17 @@ public sealed class StreamCostTests : LongTimeoutTestKit
         {
             State = new ToolRegistryState(ToolRegistryState.Empty.Tools.Add("tell", Tool), ToolRegistryState.Empty.Servers),
         };
-        var services = new PeerServices(ChannelPair.Payee, new PeerOptions { DataDirectory = "" }, null!, null!, null!, null!, TimeProvider.System, null!);
+        var services = new PeerServices(
+            ChannelPair.Payee,
+            new PeerOptions { DataDirectory = "" },
+            null!,
+            null!,
+            null!,
+            null!,
+            TimeProvider.System,
+            null!,
+            new Circles.FakePeerDirectory()
+        );
         var calls = new InboundToolCalls(services, catalog, _ => { }, new CallLog(NullLogger.Instance, TimeProvider.System));
         var request = new ToolStreamRequest
         {
