@@ -55,7 +55,7 @@ internal sealed class CirclesActor : JournaledActor
         Command<CircleCommands.List>(_ => Sender.Tell(circles.ToList()));
 
         Command<CircleMessages.Admit>(m => Execute(_state.Admit(m.TicketId, m.PeerId, m.Profile, services.Time.GetUtcNow(), _signer), Done));
-        Command<CircleMessages.Adopt>(m => Execute(_state.Join(m.Entries), () => circles.ToView(_state.Find(m.Entries[0].Id)!)));
+        Command<CircleMessages.Adopt>(m => Execute(_state.Join(m.Inviter, m.Entries, _signer), () => circles.ToView(_state.Find(m.Entries[0].Id)!)));
         Command<CircleMessages.Merge>(m => Execute(_state.Merge(m.CircleId, m.Sender, m.Entries, _signer), Done));
         Command<CircleMessages.Forget>(m =>
             Execute(_state.Find(m.CircleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(m.CircleId)] : Array.Empty<ICircleEvent>(), Done)

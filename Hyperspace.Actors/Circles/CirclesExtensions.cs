@@ -83,7 +83,7 @@ public static class CirclesExtensions
 
     private static Task UpdateProfiles(CurrentCircles circles, IReadOnlyList<SignedEnvelope> records)
     {
-        foreach (var record in records)
+        foreach (var record in records.Where(record => record.Slot == MemberProfiles.Slot))
         {
             circles.Update(record.Audience.CircleId!, record.Author.ToString(), ParseProfile(record));
         }

@@ -10,7 +10,7 @@ public sealed record CircleCreate([MaxLength(64)] string Name) : IRequest<Circle
 /// <summary>Issues a ticket that admits a peer to a circle. Only admins can invite. This peer must be running when the ticket is used.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="ExpiresInSeconds">The ticket's lifetime, in seconds.</param>
-/// <param name="Reusable">Whether the ticket admits any number of peers, such as servers or CI jobs. Removing a member revokes all reusable tickets.</param>
+/// <param name="Reusable">Whether the ticket admits any number of peers, such as servers or CI jobs.</param>
 [Method("circle.invite")]
 public sealed record CircleInvite([MaxLength(64)] string Name, [Range(1, 366 * 86_400)] int ExpiresInSeconds = 86_400, bool Reusable = false)
     : IRequest<CircleInvitation>;
@@ -35,7 +35,7 @@ public sealed record CircleMembers([MaxLength(64)] string Name) : IRequest<IRead
 [Method("circle.promote"), Repeatable]
 public sealed record CirclePromote([MaxLength(64)] string Name, [MaxLength(128)] string PeerId) : IRequest<Circle>;
 
-/// <summary>Removes a member and rotates the circle's key. The peer keeps the records that it has already received. Only admins can remove.</summary>
+/// <summary>Removes a member, rotates the circle's key and revokes all tickets. The peer keeps the records that it already has. Requires an admin.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="PeerId">The member's peer ID or display name.</param>
 [Method("circle.remove")]

@@ -9,7 +9,7 @@ public static class CircleCommands
     /// <summary>Issues a ticket that admits a peer. Requires admin rights. Replies with <see cref="TicketIssued"/>.</summary>
     /// <param name="Name">The circle's name.</param>
     /// <param name="Lifetime">The time until the ticket expires.</param>
-    /// <param name="IsReusable">Whether the ticket admits any number of peers. Removing a member revokes all reusable tickets.</param>
+    /// <param name="IsReusable">Whether the ticket admits any number of peers.</param>
     public sealed record Invite(string Name, TimeSpan Lifetime, bool IsReusable);
 
     /// <summary>Redeems a ticket with the peer that issued it. Replies with <see cref="CircleView"/> once this peer is a member.</summary>
@@ -30,7 +30,7 @@ public static class CircleCommands
 
     /// <summary>Sets the default audience for text. Replies with <see cref="CircleList"/>.</summary>
     /// <param name="Name">A circle's name, or <c>private</c>.</param>
-    /// <param name="Folder">The absolute path of the project folder to which the setting applies, or null for the whole peer.</param>
+    /// <param name="Folder">The absolute path of the project folder, with symbolic links resolved, or null for the whole peer.</param>
     public sealed record SetDefault(string Name, string? Folder);
 
     /// <summary>Sets whether this peer includes tool results in the runs that it shares with a circle. Replies with <see cref="CircleView"/>.</summary>

@@ -115,13 +115,15 @@ public sealed class CircleTests : IAsyncLifetime
     [Fact]
     public async Task Default_audience_follows_the_folder_and_never_falls_back_to_another_circle()
     {
-        var project = Path.Combine(Path.GetTempPath(), "project");
+        var project = Directory.CreateDirectory(Path.Combine(_eve.DataDirectory, "project")).FullName;
+        var link = Directory.CreateSymbolicLink(Path.Combine(_eve.DataDirectory, "link"), "project").FullName;
         async Task<string> GetDefaultAsync(string? folder) => (await _ada.CallAsync("circle.getDefault", new { folder }))["audience"]!.GetValue<string>();
         Assert.Equal("private", await GetDefaultAsync(null));
         await _ada.CallAsync("circle.create", new { name = "home" });
         await _ada.CallAsync("circle.create", new { name = "work" });
         await _ada.CallAsync("circle.create", new { name = "club" });
-        await _ada.CallAsync("circle.setDefault", new { name = "work", folder = project });
+        await _ada.CallAsync("circle.setDefault", new { name = "work", folder = link });
+        await AssertRefusedAsync(_ada.CallAsync("circle.setDefault", new { name = "work", folder = "/a\0b" }), "absolute path");
         await _ada.StopAsync();
         await _ada.StartAsync();
 

@@ -86,6 +86,8 @@ public sealed class MembershipProperties
 
         admin.Remove(founder);
         admin.SyncWith(founder);
+        var asTicketReply = admin.Log!.Entries.ToList();
+        founder.Execute(founder.State.Join(admin.Id, asTicketReply, founder.Signer));
 
         Assert.True(founder.IsActive);
     }
@@ -116,6 +118,47 @@ public sealed class MembershipProperties
         ];
 
         Assert.Equal(log.Count, log.Merge(forged.Select(entry => member.Signer.Sign(log.WithParents(entry)))).Count);
+    }
+
+    [Fact]
+    public void Member_that_floods_the_log_neither_destroys_the_key_nor_survives_its_removal()
+    {
+        var (founder, admin, flooder) = StartWithTwoAdmins();
+        founder.Admit(flooder);
+        founder.SyncWith(admin);
+        var log = flooder.Log!;
+        foreach (var victim in new[] { founder, admin })
+        {
+            var flood = Enumerable.Range(0, 600).Select(_ => flooder.Signer.Sign(log.WithParents(new CircleEntry { Remove = flooder.Id }))).ToList();
+            victim.Execute(victim.State.Merge(log.Id, flooder.Id, flood, victim.Signer));
+        }
+
+        founder.Remove(flooder);
+        founder.SyncWith(admin);
+        founder.SyncWith(admin);
+
+        Assert.Equal(Describe(founder.Log!), Describe(admin.Log!));
+        Assert.NotNull(founder.Log!.Key);
+        Assert.Null(admin.Log!.FindMember(flooder.Id));
+        Assert.InRange(founder.Log.Count, 0, 40);
+    }
+
+    [Fact]
+    public void Removing_a_peer_that_left_revokes_its_unused_ticket()
+    {
+        var (founder, _, member) = StartWithTwoAdmins();
+        founder.Admit(member);
+        founder.Execute(founder.State.Invite(new CircleCommands.Invite("team", TimeSpan.FromHours(1), IsReusable: false), "spare", Now));
+        member.Leave();
+        member.SyncWith(founder);
+
+        founder.Remove(member);
+
+        Assert.Contains(
+            "revoked",
+            founder.State.Admit("spare", member.Id, new MemberProfile(), Now, founder.Signer).Refusal?.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -215,7 +258,7 @@ public sealed class MembershipProperties
                 && Execute(State.Admit(ticket, other.Id, new MemberProfile(), Now, Signer))
             )
             {
-                other.Execute(other.State.Join(other.Receive(Log!.GetEntriesFor(other.Id))));
+                other.Execute(other.State.Join(Id, other.Receive(Log!.GetEntriesFor(other.Id)), other.Signer));
             }
         }
 

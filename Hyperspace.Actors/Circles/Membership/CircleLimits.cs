@@ -9,8 +9,14 @@ internal static class CircleLimits
     /// <summary>The number of members at which an admin stops admitting peers.</summary>
     public const int MaxMembers = 128;
 
-    /// <summary>The maximum number of entries in a membership log. The second half is reserved for removals by admins.</summary>
+    /// <summary>The maximum number of entries in a membership log. The second half is reserved for removals and keys.</summary>
     public const int MaxLogEntries = 2048;
+
+    /// <summary>The maximum number of one author's log entries that are concurrent with each other, unless another member has built on them.</summary>
+    public const int MaxConcurrentEntries = 8;
+
+    /// <summary>The maximum number of new log entries that are evaluated for a sender that is not yet known as a member.</summary>
+    public const int MaxEntriesFromNonMember = 256;
 
     /// <summary>The maximum size of a log entry, in bytes.</summary>
     public const int MaxEntryBytes = 1920;

@@ -89,14 +89,14 @@ internal sealed partial record CirclesState
         };
         return now >= ticket.ExpiresAt ? Rejected("The ticket has expired.")
             : isUsed ? Rejected("The ticket was already used.")
-            : ticket.IsReusable && ticket.RemovalCount != circle.Log.RemovalCount ? Rejected("The ticket was revoked when a member was removed.")
+            : ticket.RemovalCount != circle.Log.RemovalCount ? Rejected("The ticket was revoked when a member was removed.")
             : circle.Log.Members.Count >= CircleLimits.MaxMembers
                 ? new Refusal(ErrorCodes.TooLarge, $"The circle has the maximum of {CircleLimits.MaxMembers} members. Ask an admin to remove one.")
             : Append(circle, admit, signer, ticket.IsReusable ? [] : [new CircleEvents.TicketUsed(ticketId)]);
     }
 
     /// <summary>Decides whether to accept the log that an inviter returned.</summary>
-    public Reply<ICircleEvent[]> Join(IReadOnlyList<SignedEnvelope> entries)
+    public Reply<ICircleEvent[]> Join(string inviter, IReadOnlyList<SignedEnvelope> entries, EntrySigner signer)
     {
         if (entries.Count == 0 || MembershipLog.Start(entries[0])?.Merge(entries) is not { } log || log.FindMember(Self) is null || !IsValidName(log.Name))
         {
@@ -106,7 +106,8 @@ internal sealed partial record CirclesState
         var known = Find(log.Id);
         if (known is { HasLeft: false })
         {
-            return Events(new CircleEvents.LogExtended(log.Id, entries));
+            var events = Merge(log.Id, inviter, entries, signer);
+            return IsActive(events.Aggregate(this, (state, evt) => state.Apply(evt)).Find(log.Id)!) ? events : UnknownTicket;
         }
 
         if (known is not null && (log = known.Log.Merge(entries)).FindMember(Self) is null)
@@ -118,10 +119,7 @@ internal sealed partial record CirclesState
         return CheckCapacity() is { } full ? full : Events(new CircleEvents.Joined(name, [.. log.Entries]));
     }
 
-    /// <summary>
-    /// Decides which entries from another peer to add. The sender must be a member before or after the merge, so a removed admin cannot deliver backdated
-    /// entries. Rotates the key if the merged log has none.
-    /// </summary>
+    /// <summary>Decides which entries from another peer to add. Rotates the key if the merged log has none.</summary>
     public ICircleEvent[] Merge(string circleId, string sender, IReadOnlyList<SignedEnvelope> entries, EntrySigner signer)
     {
         if (Find(circleId) is not { HasLeft: false } circle)
@@ -129,10 +127,8 @@ internal sealed partial record CirclesState
             return [];
         }
 
-        var merged = circle.Log.Merge(entries);
-        return merged.Count > circle.Log.Count && (circle.Log.FindMember(sender) ?? merged.FindMember(sender)) is not null
-            ? [Extend(circle, merged, signer)]
-            : [];
+        var merged = circle.Log.MergeFrom(sender, entries);
+        return merged.Count > circle.Log.Count ? [Extend(circle, merged, signer)] : [];
     }
 
     /// <summary>Decides whether to make a member an admin.</summary>
@@ -144,10 +140,10 @@ internal sealed partial record CirclesState
                 _ => Append(circle, new CircleEntry { Promote = promote.PeerId }, signer),
             });
 
-    /// <summary>Decides whether to remove a member.</summary>
+    /// <summary>Decides whether to remove a member. Removing a peer that has already left revokes the tickets that it may still hold.</summary>
     public Reply<ICircleEvent[]> Remove(CircleCommands.Remove remove, EntrySigner signer) => AsAdmin(remove.Name, circle => remove.PeerId == Self
                 ? Invalid("A peer cannot remove itself. Call circle.leave instead.")
-            : circle.Log.FindMember(remove.PeerId) is null ? NotAMember(circle, remove.PeerId)
+            : !circle.Log.HasAdmitted(remove.PeerId) ? NotAMember(circle, remove.PeerId)
             : Append(circle, new CircleEntry { Remove = remove.PeerId }, signer));
 
     /// <summary>Decides whether to leave a circle.</summary>
@@ -168,12 +164,7 @@ internal sealed partial record CirclesState
     /// <summary>Decides whether to change a default audience.</summary>
     public Reply<ICircleEvent[]> SetDefault(CircleCommands.SetDefault set)
     {
-        if (set.Folder is not null && !Path.IsPathFullyQualified(set.Folder))
-        {
-            return Invalid("Invalid folder: expected an absolute path.");
-        }
-
-        var folder = set.Folder is null ? "" : Path.TrimEndingDirectorySeparator(Path.GetFullPath(set.Folder));
+        var folder = set.Folder ?? "";
         return Defaults.Count >= CircleLimits.MaxSettings && !Defaults.ContainsKey(folder)
                 ? new Refusal(
                     ErrorCodes.TooLarge,
@@ -227,8 +218,10 @@ internal sealed partial record CirclesState
 
     private CircleEvents.LogExtended Extend(LocalCircle circle, MembershipLog log, EntrySigner signer)
     {
-        if (log.Key is null && log.FindMember(Self) is not null)
+        // An entry has a limited number of parents, so following all removals can take several entries.
+        for (var before = 0; log.Key is null && log.FindMember(Self) is not null && log.Count > before; )
         {
+            before = log.Count;
             log = log.Merge([signer.Sign(log.WithParents(new CircleEntry { Rotate = ByteString.CopyFrom(signer.CreateKey()) }))]);
         }
 

@@ -7,6 +7,9 @@ namespace Hyperspace.Actors.Circles.Membership;
 /// <summary>Creates and reads the display names and addresses of members.</summary>
 internal static class MemberProfiles
 {
+    /// <summary>The slot of the circle record that holds a member's profile.</summary>
+    public const string Slot = "profile";
+
     /// <summary>Creates a profile within the size limits. Addresses that do not fit are omitted.</summary>
     public static MemberProfile Create(string displayName, IEnumerable<Multiaddr> addresses)
     {

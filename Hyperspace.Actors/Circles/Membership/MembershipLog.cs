@@ -93,7 +93,26 @@ internal sealed class MembershipLog
     }
 
     /// <summary>Adds the entries that are new and valid. Parents must come before their children.</summary>
-    public MembershipLog Merge(IEnumerable<SignedEnvelope> entries) => entries.Aggregate(this, (log, entry) => log.Append(entry));
+    public MembershipLog Merge(IEnumerable<SignedEnvelope> entries)
+    {
+        var parsed = entries.Where(envelope => !Contains(envelope.Id)).Select(envelope => (Envelope: envelope, Entry: Parse(envelope))).ToList();
+        var endorsed = FindEndorsed(parsed);
+        return parsed.Aggregate(this, (log, next) => log.Append(next.Envelope, next.Entry, endorsed.Contains(next.Envelope.Id)));
+    }
+
+    /// <summary>
+    /// Merges entries from another peer. The sender must be a member before or after the merge, so that a removed admin cannot deliver backdated entries.
+    /// </summary>
+    public MembershipLog MergeFrom(string sender, IEnumerable<SignedEnvelope> entries)
+    {
+        if (FindMember(sender) is not null)
+        {
+            return Merge(entries);
+        }
+
+        var merged = Merge(entries.Where(entry => !Contains(entry.Id)).Take(CircleLimits.MaxEntriesFromNonMember));
+        return merged.FindMember(sender) is null ? this : merged;
+    }
 
     /// <summary>Returns the entries that a peer may read. A former member may read the history up to its removal, which contains no later key.</summary>
     public IEnumerable<SignedEnvelope> GetEntriesFor(string peerId) =>
@@ -101,14 +120,43 @@ internal sealed class MembershipLog
         : Current.FindRemovalOf(peerId) is { } removal ? _nodes.Where(node => node == removal || removal.Follows(node)).Select(node => node.Envelope)
         : [];
 
-    private MembershipLog Append(SignedEnvelope envelope)
+    // The entries on which another member has built. They are exempt from the flood limits, or a flooding member could make peers reject its removal.
+    private HashSet<string> FindEndorsed(List<(SignedEnvelope Envelope, CircleEntry? Entry)> entries)
     {
-        if (Contains(envelope.Id) || Count >= CircleLimits.MaxLogEntries || Parse(envelope) is not { Parents.Count: > 0 } entry)
+        var (endorsers, endorsed) = (new Dictionary<string, HashSet<string>>(), new HashSet<string>());
+        foreach (var (envelope, entry) in Enumerable.Reverse(entries))
+        {
+            var (author, members) = (envelope.Author.ToString(), endorsers.GetValueOrDefault(envelope.Id, []));
+            if (members.Any(member => member != author))
+            {
+                endorsed.Add(envelope.Id);
+            }
+
+            if (FindMember(author) is not null)
+            {
+                members.Add(author);
+            }
+
+            foreach (var parent in GetParentIds(entry))
+            {
+                endorsers.TryAdd(parent, []);
+                endorsers[parent].UnionWith(members);
+            }
+        }
+
+        return endorsed;
+    }
+
+    private static List<string> GetParentIds(CircleEntry? entry) => [.. entry?.Parents.Select(id => Convert.ToHexStringLower(id.Span)) ?? []];
+
+    private MembershipLog Append(SignedEnvelope envelope, CircleEntry? entry, bool isEndorsed)
+    {
+        if (Contains(envelope.Id) || Count >= CircleLimits.MaxLogEntries || entry is not { Parents.Count: > 0 })
         {
             return this;
         }
 
-        var parentIds = entry.Parents.Select(id => Convert.ToHexStringLower(id.Span)).ToList();
+        var parentIds = GetParentIds(entry);
         if (!parentIds.TrueForAll(Contains))
         {
             return this;
@@ -120,30 +168,34 @@ internal sealed class MembershipLog
             ancestors.Or(new BitArray(parent.Ancestors) { Length = Count }).Set(parent.Index, true);
         }
 
-        // An entry is judged by its ancestors only, so every peer reaches the same verdict.
         var node = new Node(envelope, entry, Count, ancestors);
+        if (!isEndorsed && IsFlood(node))
+        {
+            return this;
+        }
+
+        // An entry is authorized by its ancestors only, so every peer reaches the same verdict.
         var past = ancestors.HasAllSet() ? Current : new View([.. _nodes.Where(node.Follows)]);
         return IsAuthorized(node, past) ? new MembershipLog(_nodes.Add(node), _byId.Add(envelope.Id, node), _heads.Except(parentIds).Add(envelope.Id)) : this;
     }
 
-    private bool IsAuthorized(Node node, View past)
-    {
-        if (past.FindMember(node.Author) is not { } author)
-        {
-            return false;
-        }
+    // An honest peer's entries follow each other, except after it is restored from a backup. The second half of the log is reserved for removals.
+    private bool IsFlood(Node node) =>
+        _nodes.Count(other => other.Author == node.Author && !node.Follows(other)) >= CircleLimits.MaxConcurrentEntries
+        || (Count >= CircleLimits.MaxLogEntries / 2 && (node.GrantsMembership || node.GrantsAdmin));
 
-        // A full log must not prevent an admin from removing the member that filled it.
-        var hasCapacity = Count < CircleLimits.MaxLogEntries / 2;
-        return node.Entry.ActionCase switch
+    private static bool IsAuthorized(Node node, View past) =>
+        past.FindMember(node.Author) is { } author
+        && node.Entry.ActionCase switch
         {
-            ActionOneofCase.Admit => hasCapacity && author.IsAdmin && Libp2p.PeerId.TryParse(node.Subject, out var peer) && peer.ToString() == node.Subject,
-            ActionOneofCase.Promote => hasCapacity && author.IsAdmin && past.FindMember(node.Subject) is not null,
-            ActionOneofCase.Remove => (author.IsAdmin || (hasCapacity && node.Subject == node.Author)) && past.FindMember(node.Subject) is not null,
-            ActionOneofCase.Rotate => (hasCapacity || author.IsAdmin) && node.Entry.Rotate.Length == KeyBytes && past.Key is null,
+            ActionOneofCase.Admit => author.IsAdmin && IsCanonicalPeerId(node.Subject) && past.FindMember(node.Subject) is null,
+            ActionOneofCase.Promote => author.IsAdmin && past.FindMember(node.Subject) is { IsAdmin: false },
+            ActionOneofCase.Remove => (author.IsAdmin || node.Subject == node.Author) && past.HasAdmitted(node.Subject),
+            ActionOneofCase.Rotate => node.Entry.Rotate.Length == KeyBytes && past.Key is null,
             _ => false,
         };
-    }
+
+    private static bool IsCanonicalPeerId(string text) => Libp2p.PeerId.TryParse(text, out var peer) && peer.ToString() == text;
 
     private static CircleEntry? Parse(SignedEnvelope envelope)
     {

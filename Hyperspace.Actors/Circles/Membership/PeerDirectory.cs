@@ -39,7 +39,7 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     public Audience GetDefaultAudience(string? folder = null)
     {
         var defaults = _current.Defaults;
-        var path = folder is not null && Path.IsPathFullyQualified(folder) && !folder.Contains('\0') ? Path.GetFullPath(folder) : null;
+        var path = folder is null || defaults.Keys.All(key => key.Length == 0) ? null : ProjectFolders.Normalize(folder);
         for (; path is not null; path = Path.GetDirectoryName(path))
         {
             if (defaults.TryGetValue(path, out var audience))
@@ -72,7 +72,10 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
             {
                 foreach (var member in circle.Members)
                 {
-                    (Relations[member.PeerId], Names[member.PeerId]) = (PeerRelation.Member, member.DisplayName);
+                    Relations[member.PeerId] = PeerRelation.Member;
+
+                    // The first circle wins, so that the admin of a later circle cannot rename a known peer.
+                    Names.TryAdd(member.PeerId, member.DisplayName);
                 }
 
                 foreach (var folder in circle.IsDefault ? circle.Folders.Append("") : circle.Folders)

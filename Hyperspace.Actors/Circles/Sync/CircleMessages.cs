@@ -10,7 +10,7 @@ internal static class CircleMessages
     public sealed record Admit(string TicketId, string PeerId, MemberProfile Profile);
 
     /// <summary>Adopts the log that an inviter returned. Replies with the circle's view.</summary>
-    public sealed record Adopt(IReadOnlyList<SignedEnvelope> Entries);
+    public sealed record Adopt(string Inviter, IReadOnlyList<SignedEnvelope> Entries);
 
     /// <summary>Merges log entries from another peer. Replies with <see cref="Done"/>.</summary>
     public sealed record Merge(string CircleId, string Sender, IReadOnlyList<SignedEnvelope> Entries);

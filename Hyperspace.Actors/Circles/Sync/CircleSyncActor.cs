@@ -34,7 +34,6 @@ internal sealed record CircleServices(
 internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 {
     private const string ProtectionTag = "circle";
-    private const string ProfileSlot = "profile";
     private static readonly TimeSpan SyncInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PruneInterval = TimeSpan.FromHours(1);
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
@@ -46,6 +45,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private readonly Dictionary<string, byte[]> _digests = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private List<string>? _prunedFor;
     private Action? _unsubscribe;
 
     public CircleSyncActor(CircleServices services)
@@ -134,7 +134,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             Timers.StartPeriodicTimer(nameof(PruneDue), new PruneDue(), PruneInterval);
         }
 
-        Prune();
+        if (_prunedFor?.SequenceEqual(state.Active.Select(circle => circle.Id)) != true)
+        {
+            Prune();
+        }
+
         PublishProfile();
     }
 
@@ -228,7 +232,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
                 _publishedProfiles[circle.Id] = profile;
                 var (keys, audience) = (_services.Identity.Keys, Audience.ForCircle(circle.Id));
                 _ = _services.Records.PublishAsync(
-                    SignedEnvelope.Seal(keys, EnvelopeTypes.MemberProfile, profile.ToByteArray(), _services.Clock.Next(), null, audience, ProfileSlot)
+                    SignedEnvelope.Seal(keys, EnvelopeTypes.MemberProfile, profile.ToByteArray(), _services.Clock.Next(), null, audience, MemberProfiles.Slot)
                 );
             }
         }
@@ -236,7 +240,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void Prune()
     {
-        var active = State.Active.Select(circle => circle.Id).ToList();
+        var active = _prunedFor = [.. State.Active.Select(circle => circle.Id)];
         _publishedProfiles.Keys.Except(active).ToList().ForEach(id => _publishedProfiles.Remove(id));
         try
         {

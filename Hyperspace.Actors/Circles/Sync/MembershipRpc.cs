@@ -83,7 +83,7 @@ internal sealed class MembershipRpc(CurrentCircles circles, IRpc rpc, ISwitch ne
                 reply.ErrorCode == ErrorCodes.TooLarge ? ErrorCodes.TooLarge : ErrorCodes.OperationDenied,
                 Truncation.ToLength(reply.ErrorMessage, 256)
             )
-            : await AskAsync<CircleView>(new CircleMessages.Adopt(Verify(reply.Entries, null))).ConfigureAwait(false);
+            : await AskAsync<CircleView>(new CircleMessages.Adopt(inviter.ToString(), Verify(reply.Entries, null))).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -148,7 +148,9 @@ internal sealed class MembershipRpc(CurrentCircles circles, IRpc rpc, ISwitch ne
         var request = CircleRecords.Parse(CircleLogRequest.Parser, call.Payload.Span);
         var (circleId, caller) = (Convert.ToHexStringLower(request.CircleId.Span), call.Caller.ToString());
         var reply = new CircleLogReply();
-        if (circles.State.Find(circleId) is { } known && Verify(request.Entries, known.Log) is { Count: > 0 } entries)
+
+        // Evaluate the entries here first, so that a removed peer cannot keep the actor busy.
+        if (circles.State.Find(circleId)?.Log is { } known && Verify(request.Entries, known) is var entries && known.MergeFrom(caller, entries) != known)
         {
             await PersistAsync(new CircleMessages.Merge(circleId, caller, entries)).ConfigureAwait(false);
         }

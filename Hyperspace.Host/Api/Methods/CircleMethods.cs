@@ -30,10 +30,18 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                 async (Dto.CircleMembers r, CancellationToken ct) =>
                     ApiResults.MapAll((await AskAsync<CircleView>(new CircleCommands.Get(r.Name), ct)).Members, ToApi)
             ),
-            ApiMethod.Create((Dto.CirclePromote r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Promote(r.Name, FindPeer(r.PeerId)), ct)),
-            ApiMethod.Create((Dto.CircleRemove r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Remove(r.Name, FindPeer(r.PeerId)), ct)),
+            ApiMethod.Create(
+                async (Dto.CirclePromote r, CancellationToken ct) =>
+                    await AskForCircleAsync(new CircleCommands.Promote(r.Name, await FindPeerAsync(r.PeerId, r.Name, ct)), ct)
+            ),
+            ApiMethod.Create(
+                async (Dto.CircleRemove r, CancellationToken ct) =>
+                    await AskForCircleAsync(new CircleCommands.Remove(r.Name, await FindPeerAsync(r.PeerId, r.Name, ct)), ct)
+            ),
             ApiMethod.Create((Dto.CircleLeave r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.Leave(r.Name), ct)),
-            ApiMethod.Create((Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.SetDefault(r.Name, r.Folder), ct)),
+            ApiMethod.Create(
+                (Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.SetDefault(r.Name, NormalizeFolder(r.Folder)), ct)
+            ),
             ApiMethod.Create(
                 (Dto.CircleConfigure r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.SetResultSharing(r.Name, r.ShareResults), ct)
             ),
@@ -47,8 +55,11 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                 }
             ),
             ApiMethod.Create(
-                (Dto.TrustSet r, CancellationToken ct) =>
-                    AskForTrustAsync(new CircleCommands.SetRelation(FindPeer(r.PeerId), Enum.Parse<PeerRelation>(r.Relation, ignoreCase: true)), ct)
+                async (Dto.TrustSet r, CancellationToken ct) =>
+                    await AskForTrustAsync(
+                        new CircleCommands.SetRelation(await FindPeerAsync(r.PeerId, null, ct), Enum.Parse<PeerRelation>(r.Relation, ignoreCase: true)),
+                        ct
+                    )
             ),
             ApiMethod.Create((Dto.TrustList _, CancellationToken ct) => AskForTrustAsync(new CircleCommands.List(), ct)),
         ];
@@ -73,17 +84,27 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         return [.. list.Trusted.Select(peer => new Dto.TrustSetting(peer, "trusted")), .. list.Blocked.Select(peer => new Dto.TrustSetting(peer, "blocked"))];
     }
 
-    private string FindPeer(string idOrName) =>
-        PeerId.TryParse(idOrName, out var peer)
-            ? peer.ToString()
-            : directory.Circles.SelectMany(circle => circle.Members).Distinct().Where(id => directory.GetDisplayName(id) == idOrName).ToList() switch
-            {
-                [var only] => only,
-                [] => throw JsonRpcException.BadParams(
-                    $"'{idOrName}' is neither a peer ID nor a member's display name. Call circle.members to list the members."
-                ),
-                var all => throw JsonRpcException.BadParams($"{all.Count} members are named '{idOrName}'. Pass a peer ID: {string.Join(", ", all)}."),
-            };
+    private static string? NormalizeFolder(string? folder) =>
+        folder is null ? null : ProjectFolders.Normalize(folder) ?? throw JsonRpcException.BadParams("Invalid 'folder': expected an absolute path.");
+
+    // Members choose their names per circle, so a name from another circle must not select a member of this one.
+    private async Task<string> FindPeerAsync(string idOrName, string? circleName, CancellationToken cancellationToken)
+    {
+        if (PeerId.TryParse(idOrName, out var peer))
+        {
+            return peer.ToString();
+        }
+
+        var circles = circleName is null
+            ? (await AskAsync<CircleList>(new CircleCommands.List(), cancellationToken)).Circles
+            : [await AskAsync<CircleView>(new CircleCommands.Get(circleName), cancellationToken)];
+        return circles.SelectMany(circle => circle.Members).Where(m => m.DisplayName == idOrName).Select(m => m.PeerId).Distinct().ToList() switch
+        {
+            [var only] => only,
+            [] => throw JsonRpcException.BadParams($"'{idOrName}' is neither a peer ID nor a member's display name. Call circle.members to list the members."),
+            var all => throw JsonRpcException.BadParams($"{all.Count} members are named '{idOrName}'. Pass a peer ID: {string.Join(", ", all)}."),
+        };
+    }
 
     private Dto.Circle ToApi(CircleView circle)
     {

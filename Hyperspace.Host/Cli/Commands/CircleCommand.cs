@@ -19,7 +19,7 @@ internal static class CircleCommand
                 List(),
                 Members(),
                 ChangeMember("promote", "Make a member an admin.", peer => $"{peer} is now an admin."),
-                ChangeMember("remove", "Remove a member and rotate the circle's key.", peer => $"Removed {peer} and rotated the key."),
+                ChangeMember("remove", "Remove a member and rotate the circle's key.", peer => $"Removed {peer}, rotated the key and revoked all tickets."),
                 Leave(),
                 Use(),
                 ShareResults(),
@@ -202,7 +202,8 @@ internal static class CircleCommand
             'd' => 86_400,
             _ => 0,
         };
-        return unitSeconds > 0
+        return
+            unitSeconds > 0
             && int.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var count)
             && count * unitSeconds is > 0 and <= 366 * 86_400
             ? count * unitSeconds
