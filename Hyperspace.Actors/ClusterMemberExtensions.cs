@@ -10,6 +10,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools.Members;
@@ -44,6 +45,9 @@ public static class ClusterMemberExtensions
                 [
                     options.Profile,
                     options.MaxCreditMicro,
+                    options.StrangerCreditMicro,
+                    options.StrangerCalls,
+                    options.DailyLimitMicro,
                     options.RefundsFailedCalls,
                     options.ChannelDepositMicro,
                     options.VoucherWindow,
@@ -79,11 +83,13 @@ public static class ClusterMemberExtensions
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>()));
         services.AddChains();
         services.AddPeerDirectory();
+        services.AddSingleton<DailyQuotas>();
         services.AddTrust();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithSessions()
+                .WithQuotaLeases()
                 .WithChannels(new PayerTimeouts(), (system, _) => GatewayRpcProxy.CreateClient(system))
                 .WithDirectoryCopy()
                 .WithTrustCopy()
@@ -104,6 +110,7 @@ public static class ClusterMemberExtensions
                 typeof(ActorKeys.Gossip),
                 typeof(ActorKeys.Dht),
                 typeof(ActorKeys.Channels),
+                typeof(ActorKeys.Quotas),
                 typeof(ActorKeys.Chain),
                 typeof(ActorKeys.Fetches),
                 typeof(ActorKeys.Tasks)

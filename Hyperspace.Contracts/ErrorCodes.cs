@@ -6,6 +6,12 @@ public static class ErrorCodes
     /// <summary>The session's remaining budget does not cover the amount.</summary>
     public const string BudgetExceeded = "BUDGET_EXCEEDED";
 
+    /// <summary>The payment would exceed this peer's daily spending limit.</summary>
+    public const string DailyLimitExceeded = "DAILY_LIMIT_EXCEEDED";
+
+    /// <summary>The provider's daily credit or daily free calls for strangers are used up.</summary>
+    public const string StrangerQuotaExceeded = "STRANGER_QUOTA_EXCEEDED";
+
     /// <summary>The session does not exist on this peer.</summary>
     public const string SessionNotFound = "SESSION_NOT_FOUND";
 

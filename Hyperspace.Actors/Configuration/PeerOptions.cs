@@ -93,10 +93,19 @@ public sealed record PeerOptions
     public string AgentVersion { get; init; } = "hyperspace/0.1.0";
 
     /// <summary>
-    /// The maximum credit that this peer extends to a payer, in micro-USDC. A payer can open a channel with a deposit up to this amount without putting any
-    /// funds in escrow.
+    /// The maximum credit that this peer extends to each circle member or trusted peer, in micro-USDC. Such a payer can open a channel with a deposit up to
+    /// this amount without putting any funds in escrow.
     /// </summary>
     public ulong MaxCreditMicro { get; init; } = 10_000_000;
+
+    /// <summary>The maximum amount that all strangers together can pay this peer on credit per UTC day, in micro-USDC.</summary>
+    public ulong StrangerCreditMicro { get; init; } = 1_000_000;
+
+    /// <summary>The maximum number of calls to free tools and workers that this peer serves to all strangers together per UTC day.</summary>
+    public ulong StrangerCalls { get; init; } = 1_000;
+
+    /// <summary>The maximum amount that this peer pays per UTC day over all interfaces, in micro-USDC.</summary>
+    public ulong DailyLimitMicro { get; init; } = 5_000_000;
 
     /// <summary>Whether to refund the price of a call when the tool fails, subject to per-payer limits.</summary>
     public bool RefundsFailedCalls { get; init; } = true;

@@ -18,6 +18,9 @@ public static class ActorKeys
     /// <summary>The actor that reports the totals of all channels (<c>GetChannelTotals</c>).</summary>
     public sealed class Channels;
 
+    /// <summary>The actor that tracks the daily spending limit and the daily quotas for strangers (<c>QuotaCommands</c>).</summary>
+    public sealed class Quotas;
+
     /// <summary>The actor that handles transactions on the configured chains (<c>ChainCommands</c>).</summary>
     public sealed class Chain;
 

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p.Rpc;
@@ -20,14 +21,15 @@ public static class MicropaymentsExtensions
 {
     /// <summary>
     /// Registers <see cref="ActorKeys.PayerChannels"/>, <see cref="ActorKeys.PayeeChannels"/>, <see cref="ActorKeys.Channels"/> and the <c>channel.*</c> RPC
-    /// handlers. Call this method after registering the engine. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="TimeProvider"/>
-    /// and <see cref="IRpc"/> services.
+    /// handlers. Call this method after registering the engine. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="TimeProvider"/>,
+    /// <see cref="DailyQuotas"/> and <see cref="IRpc"/> services. Also registers <see cref="ActorKeys.Quotas"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder) => builder.WithMicropayments(new PayerTimeouts());
 
     /// <summary>Registers the payment channel actors and RPC handlers with custom payer timeouts.</summary>
     internal static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder, PayerTimeouts timeouts) =>
         builder
+            .WithDailyQuotas()
             .WithChannels(timeouts, (_, resolver) =>
             {
                 var rpc = resolver.GetService<IRpc>();
@@ -36,7 +38,15 @@ public static class MicropaymentsExtensions
             .WithEntities<ActorKeys.Channels>(
                 "channel-list",
                 (_, registry, resolver) =>
-                    _ => ActorProps.Create(() => new ChannelListActor(registry, resolver.GetService<PeerOptions>(), resolver.GetService<TimeProvider>())),
+                    _ =>
+                        ActorProps.Create(() =>
+                            new ChannelListActor(
+                                registry,
+                                resolver.GetService<PeerOptions>(),
+                                resolver.GetService<DailyQuotas>(),
+                                resolver.GetService<TimeProvider>()
+                            )
+                        ),
                 _ => ChannelListActor.EntityId
             )
             .WithActors(
@@ -77,7 +87,8 @@ public static class MicropaymentsExtensions
                         resolver.GetService<PeerOptions>().VoucherWindow,
                         resolver.GetService<TimeProvider>(),
                         timeouts,
-                        static () => RandomNumberGenerator.GetBytes(32)
+                        static () => RandomNumberGenerator.GetBytes(32),
+                        resolver.GetService<DailyQuotas>().Spending
                     );
                     return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
                 },
@@ -92,7 +103,8 @@ public static class MicropaymentsExtensions
                         new(identity.PeerId.ToString()),
                         AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
                         resolver.GetService<IChains>(),
-                        new EscrowTransactions(registry, resolver.GetService<IChains>(), identity.Wallet)
+                        new EscrowTransactions(registry, resolver.GetService<IChains>(), identity.Wallet),
+                        resolver.GetService<DailyQuotas>()
                     );
                     return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
                 },

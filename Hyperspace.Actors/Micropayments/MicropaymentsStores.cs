@@ -4,6 +4,7 @@ using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Replication;
 
@@ -28,6 +29,7 @@ public static class MicropaymentsStores
                 ("fetch", () => FetchJournal.Format),
                 ("ledger", () => LedgerJournal.Format),
                 ("micropayments", () => ChannelJournal.Format),
+                ("quotas", () => QuotaState.Format),
             ],
         };
 }

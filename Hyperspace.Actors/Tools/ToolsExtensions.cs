@@ -14,6 +14,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation;
@@ -199,7 +200,7 @@ public static class ToolsExtensions
         registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "tools"));
 
         var responseBudget = new UnsentResponseLimiter();
-        var calls = new InboundToolCalls(peer, catalog, system.Report, callLog);
+        var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
         var handler = ToolInvokeHandler.Create(calls, registry, outcomes, responseBudget, peer.Time, log);
         if (cluster is not null)
         {

@@ -64,7 +64,10 @@ public sealed record LedgerCredit([MaxLength(240)] string Peer) : IRequest<IRead
 /// not affected.
 /// </summary>
 /// <param name="Peer">The ID of the other peer.</param>
-/// <param name="Limit">The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies.</param>
+/// <param name="Limit">
+/// The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies. A stranger is also bound by the daily allowance
+/// for all strangers (--stranger-credit).
+/// </param>
 /// <param name="Currency">The currency of the limit.</param>
 [Method("ledger.limit"), Repeatable]
 public sealed record LedgerLimit([MaxLength(240)] string Peer, decimal? Limit = null, [CurrencyCode] string Currency = "USDC")
@@ -100,7 +103,7 @@ public sealed record LedgerPaid(
     [MaxLength(256)] string? Memo = null
 ) : IRequest<IReadOnlyList<Credit>>;
 
-/// <summary>Returns this peer's income, net of refunds, grouped by tool, buyer or day.</summary>
+/// <summary>Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed.</summary>
 /// <param name="By">The field to group by. Days are in UTC.</param>
 /// <param name="Since">Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.</param>
 /// <param name="Limit">The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day.</param>
@@ -115,7 +118,33 @@ public sealed record LedgerIncome([AllowedValues("tool", "buyer", "day")] string
 /// <param name="Currency">The currency of the amount.</param>
 /// <param name="Amount">The amount earned, net of refunds.</param>
 /// <param name="Calls">The number of calls that earned the amount.</param>
-public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls);
+/// <param name="Paid">The part of the amount that was received as money: settled on chain, or recorded with ledger.received.</param>
+/// <param name="Owed">The part of the amount that has not been received, such as payments on credit.</param>
+public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls, ExactNumber Paid, ExactNumber Owed);
+
+/// <summary>
+/// Returns today's spending, and how much of the daily quotas strangers have used. The limits are start options, and no method can change them.
+/// </summary>
+[Method("ledger.today"), Repeatable]
+public sealed record LedgerToday : IRequest<DailyUsage>;
+
+/// <summary>The usage of this peer's daily limits on the current UTC day. Amounts are in USDC.</summary>
+/// <param name="Spent">The amount that this peer has paid over all interfaces, net of refunds. Includes payments whose outcome is not known yet.</param>
+/// <param name="DailyLimit">The maximum amount that this peer pays per day (--daily-limit).</param>
+/// <param name="StrangerCreditUsed">The amount that strangers have paid this peer on credit, net of refunds.</param>
+/// <param name="StrangerCredit">The credit per day for all strangers together (--stranger-credit).</param>
+/// <param name="StrangerCallsUsed">The number of free calls that strangers have made.</param>
+/// <param name="StrangerCalls">The number of free calls per day for all strangers together (--stranger-calls).</param>
+/// <param name="ResetsAt">The time at which the usage resets, which is the next midnight UTC.</param>
+public sealed record DailyUsage(
+    decimal Spent,
+    decimal DailyLimit,
+    decimal StrangerCreditUsed,
+    decimal StrangerCredit,
+    long StrangerCallsUsed,
+    long StrangerCalls,
+    DateTimeOffset ResetsAt
+);
 
 /// <summary>A page of account balances.</summary>
 /// <param name="Balances">The balances, sorted by account and then by currency.</param>
@@ -216,7 +245,7 @@ public sealed record SettlementPair(
 /// <param name="Currency">The currency of the amounts.</param>
 /// <param name="Limit">The maximum net amount that the counterparty may owe.</param>
 /// <param name="Used">The credit in use: the counterparty's debt to this peer, minus this peer's debt to the counterparty. Never negative.</param>
-/// <param name="Left">The counterparty's remaining credit.</param>
+/// <param name="Left">The counterparty's remaining credit. For a stranger, this is at most the rest of today's allowance for all strangers.</param>
 /// <param name="Promised">The part of the remaining credit that is allocated to deposits of the counterparty's open channels.</param>
 /// <param name="Position">The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty.</param>
 public sealed record Credit(

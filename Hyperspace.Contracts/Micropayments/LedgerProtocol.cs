@@ -75,7 +75,9 @@ public enum IncomeBy
 /// <param name="Name">The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool.</param>
 /// <param name="Amount">The amount earned.</param>
 /// <param name="Calls">The number of calls that earned the amount.</param>
-public sealed record IncomeSum(string? Name, LedgerAmount Amount, long Calls);
+/// <param name="Paid">The part of the amount that was received as money, on chain or as a recorded external payment.</param>
+/// <param name="Owed">The part of the amount that has not been received.</param>
+public sealed record IncomeSum(string? Name, LedgerAmount Amount, long Calls, LedgerAmount Paid, LedgerAmount Owed);
 
 /// <summary>This peer's income, grouped by tool, buyer or day.</summary>
 /// <param name="Sums">The totals, largest first. Daily totals are sorted newest first.</param>

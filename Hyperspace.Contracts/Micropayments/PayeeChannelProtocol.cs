@@ -58,7 +58,14 @@ public static class PayeeChannelCommands
     /// Verifies a voucher that is not tied to a request, and adds the new funds to the channel's balance. If the voucher's cumulative amount does not exceed
     /// the total already accepted, the voucher is acknowledged but has no effect. The replies are the same as for the <see cref="Accept"/> command.
     /// </summary>
-    public sealed record AddToBalance(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage;
+    public sealed record AddToBalance(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage
+    {
+        /// <summary>
+        /// The cost of the first token if the voucher starts a stream, in micro-units. A stranger's voucher is refused if the daily credit allowance does not
+        /// cover this amount.
+        /// </summary>
+        public ulong FirstChargeMicro { get; init; }
+    }
 
     /// <summary>
     /// Deducts an amount from the channel's unspent balance. The deduction is persisted before the reply is sent, so wait for the reply before serving the

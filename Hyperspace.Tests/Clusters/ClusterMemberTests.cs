@@ -5,10 +5,13 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Transport;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Interop;
 using Microsoft.Extensions.DependencyInjection;
@@ -39,6 +42,26 @@ public class ClusterMemberTests(PostgresServer server)
         await member.LeaveAsync();
         Assert.True((await cluster.Gateway.BuyAsync(seller, 2))["ok"]!.GetValue<bool>());
         Assert.Equal(2 * LocalCluster.Price, await seller.SumAsync("payee", "spent"));
+    }
+
+    [ThoroughFact]
+    public async Task Channels_on_a_member_share_the_gateways_daily_quotas()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
+        var (buyer, seller) = (await cluster.BuyerAtAsync(member), await cluster.SellerAtAsync(member));
+        var (atGateway, provider) = (
+            gateway.Process.Services.GetRequiredService<DailyQuotas>(),
+            new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() }
+        );
+        Assert.Null(await atGateway.StrangerCredit.TakeAsync(600_000));
+        Assert.Null(await atGateway.Spending.TakeAsync(4_600_000));
+        foreach (var (from, to, code) in new[] { (buyer, gateway, ErrorCodes.StrangerQuotaExceeded), (gateway, seller, ErrorCodes.DailyLimitExceeded) })
+        {
+            await to.OfferAsync("dear", provider.DeepClone().AsObject(), 0.3m);
+            Assert.True((await from.BuyAsync(to, 1, tool: "dear"))["ok"]!.GetValue<bool>());
+            Assert.Equal(code, (await Assert.ThrowsAsync<CommandException>(() => from.BuyAsync(to, 2, tool: "dear"))).Code);
+        }
     }
 
     [ThoroughFact]

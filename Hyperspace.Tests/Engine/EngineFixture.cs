@@ -1,7 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Tests.Circles;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -105,6 +108,8 @@ internal sealed class EngineFixture : IAsyncDisposable
         builder.Services.AddSingleton(Options);
         _services?.Invoke(builder.Services);
         builder.Services.TryAddSingleton(TimeProvider.System);
+        builder.Services.TryAddSingleton<IPeerDirectory>(new FakePeerDirectory());
+        builder.Services.AddSingleton<DailyQuotas>();
         builder.Services.AddAkka("hyperspace", (akka, provider) =>
         {
             akka.WithHyperspaceEngine(Options, provider.GetRequiredService<ILoggerFactory>());

@@ -16,6 +16,9 @@ public sealed class PeerProcessFixture : IAsyncLifetime
     /// <summary>The maximum credit that the peer extends to a payer, in micro-units.</summary>
     public ulong MaxCreditMicro { get; init; } = 10_000_000;
 
+    /// <summary>Changes the peer's default options before it starts.</summary>
+    public Func<PeerOptions, PeerOptions>? Configure { get; init; }
+
     public HttpClient Http { get; } = new();
 
     public string DataDirectory => _directory.FullName;
@@ -32,11 +35,8 @@ public sealed class PeerProcessFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _peer = await PeerProcess.StartAsync(
-            new PeerOptions { DataDirectory = _directory.FullName, MaxCreditMicro = MaxCreditMicro },
-            apiPort: 0,
-            CancellationToken.None
-        );
+        var options = new PeerOptions { DataDirectory = _directory.FullName, MaxCreditMicro = MaxCreditMicro };
+        _peer = await PeerProcess.StartAsync(Configure?.Invoke(options) ?? options, apiPort: 0, CancellationToken.None);
         Token = await File.ReadAllTextAsync(_peer.TokenFile);
         Http.BaseAddress = _peer.Api;
         Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Token);

@@ -56,6 +56,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a voucher"] = n => AskAsync<ActorKeys.PayeeChannels>(Voucher(n)),
             ["a round"] = _ => AskAsync<ActorKeys.Ledger>(new LedgerCommands.CloseRound()),
             ["a channel"] = n => AskAsync<ActorKeys.Channels>(new ChannelListCommands.AddPayer(new ChannelKey(Payee, Currency.Parse($"C{n}")))),
+            ["a quota lease"] = _ => AskAsync<ActorKeys.Quotas>(new QuotaCommands.Lease(QuotaKind.StrangerCalls, 1, 1)),
             ["a charge"] = n => AskAsync<ActorKeys.Charges>(Charge(n)),
             ["a payer of charges"] = n => AskAsync<ActorKeys.ChargedPayers>(new ChargedPayerCommands.Add(new PayerKey($"payer-{n}"))),
             ["a paid fetch"] = n => AskAsync<ActorKeys.Fetches>(new PersistFetchEvent(Authorized(n))),

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -33,7 +34,7 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         await using var server = await PayServerPartner.StartAsync(script, chain, package);
         var payer = ChannelPair.Identity((byte)(0x40 + wire.Length + package.Length));
         await using var engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithFetch(),
+            builder => builder.WithSessions().WithDailyQuotas().WithFetch(),
             services => services.AddSingleton(payer).AddSingleton<IChains>(new OneChain(chain)),
             options => options with { Chains = [chain.Options] }
         );

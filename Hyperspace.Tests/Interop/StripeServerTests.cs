@@ -3,6 +3,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -61,7 +62,7 @@ public class StripeServerTests
     private static async Task<EngineFixture> StartAsync(PayServerPartner server, string key, string card)
     {
         var engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
+            builder => builder.WithSessions().WithDailyQuotas().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
             services => services.AddSingleton(ChannelPair.Payer),
             options => options with { Stripe = new StripeOptions(key, card, new Uri(server.Url, "/")) }
         );

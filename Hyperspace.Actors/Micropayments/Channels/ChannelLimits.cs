@@ -15,6 +15,15 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxChannelsPerPayer = 16;
 
+    /// <summary>
+    /// The maximum total of one stranger's deposits and debt, as a number of daily credit allowances. A deposit reserves none of the allowance, but becomes
+    /// usable in full if the stranger is trusted later.
+    /// </summary>
+    public const int StrangerDebtDays = 10;
+
+    /// <summary>The lower bound of the limit that <see cref="StrangerDebtDays"/> defines, in micro-units. A small allowance still permits usual deposits.</summary>
+    public const ulong MinStrangerDebtMicro = 10_000_000;
+
     /// <summary>The maximum length of a request ID, in characters.</summary>
     public const int MaxRequestIdLength = 128;
 

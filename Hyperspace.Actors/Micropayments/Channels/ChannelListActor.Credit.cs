@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -12,7 +13,9 @@ internal sealed partial class ChannelListActor
 {
     private void RegisterCreditHandlers()
     {
-        Command<AmountOwedLoaded>(owed => CommitAndReply(_state.Decide(owed.Admit, _limitMicro, owed.Micro), owed.Admit.ChannelId.Value));
+        Command<AmountOwedLoaded>(owed =>
+            CommitAndReply(_state.Decide(owed.Admit, GetDefaultLimit(owed.Admit.PayerPeerId), owed.Micro), owed.Admit.ChannelId.Value)
+        );
         Command<CreditCommands.Get>(get => ReplyWithCredits(get.Counterparty));
         Command<CreditCommands.GetAvailable>(get => GetAvailableCreditAsync(_state, get).PipeTo(Sender, Self, failure: ToTimeoutRefusal));
         Command<CreditCommands.SetLimit>(set => Commit(_state.Decide(set), () => ReplyWithCredits(set.Counterparty)));
@@ -32,11 +35,30 @@ internal sealed partial class ChannelListActor
 
     private static Refusal ToTimeoutRefusal(Exception e) => new(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}");
 
+    private ulong GetDefaultLimit(string payer) =>
+        !_quotas.IsStranger(payer) ? _limitMicro
+        : _quotas.StrangerCredit.Limit == 0 ? 0
+        : Math.Clamp(_quotas.StrangerCredit.Limit * ChannelLimits.StrangerDebtDays, ChannelLimits.MinStrangerDebtMicro, Amount.MaxMicroUnits);
+
+    /// <summary>Returns the rest of today's credit allowance if the counterparty is a stranger, or null otherwise.</summary>
+    private async Task<ulong?> GetStrangerAllowanceAsync(string counterparty)
+    {
+        if (!_quotas.IsStranger(counterparty))
+        {
+            return null;
+        }
+
+        var usage = await _registry.Get<ActorKeys.Quotas>().AskEntityAsync<QuotaUsage>(new QuotaCommands.Get(), ChannelLimits.AskTimeout);
+
+        // Strangers' payments are refused while the quota cannot be read.
+        return usage.Value?.StrangerCredit is { } credit ? credit.Limit - Math.Min(credit.Used, credit.Limit) : 0;
+    }
+
     private void Admit(ChannelListCommands.AdmitPayee admit)
     {
         if (admit.Deposit.IsZero)
         {
-            CommitAndReply(_state.Decide(admit, _limitMicro), admit.ChannelId.Value);
+            CommitAndReply(_state.Decide(admit, GetDefaultLimit(admit.PayerPeerId)), admit.ChannelId.Value);
         }
         else
         {
@@ -49,7 +71,12 @@ internal sealed partial class ChannelListActor
 
     private async Task<AvailableCredit> GetAvailableCreditAsync(ChannelListState state, CreditCommands.GetAvailable get)
     {
-        var room = state.GetNetCredit(get.PayerPeerId, get.Currency, _limitMicro, await GetAmountOwedAsync(state, get.PayerPeerId, get.Currency));
+        var room = state.GetNetCredit(
+            get.PayerPeerId,
+            get.Currency,
+            GetDefaultLimit(get.PayerPeerId),
+            await GetAmountOwedAsync(state, get.PayerPeerId, get.Currency)
+        );
         return new AvailableCredit(room.LimitMicro, (ulong)Int128.Min(room.AvailableMicro, Amount.MaxMicroUnits));
     }
 
@@ -59,10 +86,11 @@ internal sealed partial class ChannelListActor
             _registry.Get<ActorKeys.PayeeChannels>(),
             state.GetOpenChannels(counterparty).Select(id => new PayeeChannelCommands.Get(id, null))
         );
+        var allowanceMicro = await GetStrangerAllowanceAsync(counterparty);
         var credits = new List<CreditView>();
         foreach (var currency in state.GetCurrencies(counterparty))
         {
-            var room = state.GetNetCredit(counterparty, currency, _limitMicro, await GetAmountOwedAsync(state, counterparty, currency));
+            var room = state.GetNetCredit(counterparty, currency, GetDefaultLimit(counterparty), await GetAmountOwedAsync(state, counterparty, currency));
             var unspentDeposits = open.Where(c => !c.OnChain && c.Deposit.Currency == currency)
                 .Aggregate((Int128)0, (sum, c) => sum + (c.Deposit - c.Spent).MicroUnits);
             var credit = new NetCredit(room.LimitMicro, room.PositionMicro - unspentDeposits);
@@ -71,7 +99,7 @@ internal sealed partial class ChannelListActor
                     counterparty,
                     Units(credit.LimitMicro),
                     Units(credit.UsedMicro),
-                    Units(credit.AvailableMicro),
+                    Units(Int128.Min(credit.AvailableMicro, allowanceMicro ?? credit.AvailableMicro)),
                     Units(unspentDeposits),
                     Units(credit.PositionMicro)
                 )

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
@@ -22,15 +23,16 @@ internal sealed partial class ChannelListActor : JournaledActor
     private const int MaxConcurrentQueries = 64;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ulong _limitMicro;
+    private readonly DailyQuotas _quotas;
 
     // Not persisted: a restart resets each payer's refund quota.
     private readonly AuthorRateLimiter _refunds = new(ChannelLimits.RefundsPerWindow, ChannelLimits.RefundWindow, ChannelLimits.MaxChannels);
     private ChannelListState _state = new();
 
-    public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, TimeProvider time)
+    public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, DailyQuotas quotas, TimeProvider time)
         : base("channel-list", Journals.Payments)
     {
-        (_registry, _limitMicro) = (registry, options.MaxCreditMicro);
+        (_registry, _limitMicro, _quotas) = (registry, options.MaxCreditMicro, quotas);
         Recover<ChannelListEvents.PayerListed>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeAdmitted>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeReleased>(e => _state = _state.Apply(e));

@@ -144,6 +144,9 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     /// <summary>Updates the parts of the state that are not persisted.</summary>
     protected void UpdateTransientState(Func<TState, TState> change) => State = change(State);
 
+    /// <summary>Called after an event or a batch is applied and before it is persisted. Not called during recovery.</summary>
+    protected virtual void OnEventApplied(object evt, TState before) { }
+
     /// <summary>Called after each event is persisted.</summary>
     protected virtual void OnEventPersisted(object evt) { }
 
@@ -168,7 +171,9 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     private void Add(object evt)
     {
-        State = ApplyTo(State, evt);
+        var before = State;
+        State = ApplyTo(before, evt);
+        OnEventApplied(evt, before);
         if (evt is ChannelBatch batch)
         {
             _pendingEvents.AddRange(batch.Events);

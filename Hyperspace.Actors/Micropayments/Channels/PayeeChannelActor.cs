@@ -4,6 +4,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -16,7 +17,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="Terms">The payment terms that this peer accepts, in order of preference.</param>
 /// <param name="Chains">The configured chains, or null if there are none.</param>
 /// <param name="Escrow">The service that closes channels on chain.</param>
-internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, EscrowTransactions Escrow)
+/// <param name="Quotas">The daily quotas, which limit the credit of strangers.</param>
+internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, EscrowTransactions Escrow, DailyQuotas Quotas)
 {
     /// <summary>Returns this peer's payment terms that match a channel's token, escrow and chain. Returns the preferred terms if none match.</summary>
     public PaymentTerms GetMatchingTerms(ChannelTerms terms) =>
@@ -50,9 +52,10 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         (_payee, _registry) = (payee, registry);
         Command<PayeeChannelCommands.Accept>(Accept);
         Command<ICallCommand>(command => Cluster!.Inbound.Receive(command, Sender));
-        Command<PayeeChannelCommands.AddToBalance>(take => PersistAndReply(State.Decide(take)));
-        Command<PayeeChannelCommands.Spend>(spend => PersistAndReply(State.Decide(spend)));
-        Command<MeteringCommands.Meter>(meter => PersistAndReply(State.Decide(meter)));
+        Command<PayeeChannelCommands.AddToBalance>(AddToBalance);
+        Command<PayeeChannelCommands.Spend>(spend => Charge(spend, State.Decide(spend)));
+        Command<MeteringCommands.Meter>(meter => Charge(meter, State.Decide(meter)));
+        Command<CreditRefused>(refused => PersistAndReply(State.RefuseVoucher(null, refused.Refusal.Code, refused.Refusal.Message)));
         Command<MeteringCommands.AwaitBalance>(AwaitBalance);
         Command<BalanceWaiters.WaitTimedOut>(overdue => _waiters!.Expire(overdue, State.GetTimeoutReply));
         Command<PayeeChannelCommands.Delivered>(MarkDelivered);
@@ -126,6 +129,11 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 break;
             case PayeeChannelEvents.Refunded refunded:
                 Context.System.Report(new MoneyRefunded(ToAmount(refunded.AmountMicro)));
+                if (UsesStrangerCredit)
+                {
+                    _payee.Quotas.StrangerCredit.Refund(refunded.AmountMicro);
+                }
+
                 break;
             case PayeeChannelEvents.Opened opened:
                 Log.Info("Incoming channel opened by {0}: {1}", opened.PayerPeerId, State.ChannelId);
@@ -155,7 +163,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
         var decision = State.Decide(accept);
         ChannelFaults.Hit(ChannelFaults.PayeeAccepting);
-        PersistAndReply(decision);
+        Charge(accept, decision);
     }
 
     private Amount ToAmount(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));

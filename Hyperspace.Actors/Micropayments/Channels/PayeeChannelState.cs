@@ -233,7 +233,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
 
     private static PayeeDecision Refuse(string code, string message) => new(null, new Refusal(code, message));
 
-    private PayeeDecision RefuseVoucher(string? requestId, string code, string message, ulong? requiredMicro = null) =>
+    /// <summary>Returns the decision that refuses a payment and reports the channel's status.</summary>
+    public PayeeDecision RefuseVoucher(string? requestId, string code, string message, ulong? requiredMicro = null) =>
         new(null, new VoucherRefused(ChannelId, code, message, ToView(requestId), requiredMicro is { } required ? ToAmount(required) : null));
 
     private PayeeDecision RefuseUnknownPayer() =>

@@ -70,7 +70,13 @@ internal sealed partial class PayerChannelActor
     {
         try
         {
-            if (await self.Ask<object>(sign, _payer.Timeouts.QueueTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false) is not VoucherSigned signed)
+            var signing = await self.Ask<object>(sign, _payer.Timeouts.QueueTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false);
+            if (signing is Refusal { Code: ErrorCodes.DailyLimitExceeded } overLimit)
+            {
+                return overLimit;
+            }
+
+            if (signing is not VoucherSigned signed)
             {
                 return new Refusal(
                     ErrorCodes.PaymentOverDeposit,

@@ -38,6 +38,12 @@ internal sealed partial class PayerChannelActor
             return;
         }
 
+        if (!_payer.Spending.TryTake(raised.ByMicro))
+        {
+            _payer.Spending.RefillAsync(raised.ByMicro).PipeTo(Self, Sender, success: refused => refused is null ? raise : new RaiseRefused(refused));
+            return;
+        }
+
         var (sender, terms, allowed) = (Sender, State.Terms!, State.InFlight[raise.RequestId].PriceMicro + raised.ByMicro);
         Commit(raised, () => sender.Tell(SignVoucher(terms, raise.RequestId, allowed, raised.CumulativeMicro)), sender.Tell);
     }

@@ -52,6 +52,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         Command<RequestStatus>(OnStatus);
         Command<Sweep>(_ => OnSweep());
         Command<ChannelsReported>(OnChannelsReported);
+        RegisterSpendingHandlers();
         RegisterOpenHandlers();
         RegisterTopUpHandlers();
         RegisterCloseHandlers();
@@ -130,6 +131,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     protected override void OnEventPersisted(object evt)
     {
         ChannelFaults.HitAfter(evt);
+        RefundSpending(evt);
         if (evt is PayerChannelEvents.Confirmed)
         {
             Log.Info("Outgoing channel opened: {0}", State.ChannelKey);
@@ -140,7 +142,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     {
         switch (State.Decide(pay))
         {
-            case PayDecision.Issue issue when _isReconciled && _waiting.Count == 0 && !_isOpening:
+            case PayDecision.Issue issue when _isReconciled && _waiting.Count == 0 && !_isOpening && _payer.Spending.TryTake(pay.Price.MicroUnits):
                 PersistAndReply(issue, pay, sender);
                 break;
             case var decision and (PayDecision.Repeat or PayDecision.Refuse) when _isReconciled || decision is PayDecision.Repeat:
@@ -199,6 +201,9 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                     sender.Tell(refusal);
                     break;
                 case PayDecision.QueryCredit:
+                    return;
+                case PayDecision.Issue when !_payer.Spending.TryTake(pay.Price.MicroUnits):
+                    RefillSpending(pay);
                     return;
                 case var decision:
                     _waiting.TryTake(out _, out _);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
@@ -13,6 +14,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="Time">The time provider.</param>
 /// <param name="Timeouts">The payer's timeouts and retry delays.</param>
 /// <param name="NewSalt">A function that returns 32 random bytes for the salt of a new channel.</param>
+/// <param name="Spending">The peer's daily spending limit.</param>
 internal sealed record PayerContext(
     PeerIdentity Identity,
     PayeeClient Payees,
@@ -21,7 +23,8 @@ internal sealed record PayerContext(
     int Window,
     TimeProvider Time,
     PayerTimeouts Timeouts,
-    Func<byte[]> NewSalt
+    Func<byte[]> NewSalt,
+    DailyQuota Spending
 )
 {
     /// <summary>The channels whose payment records this peer has checked against the payee's records since this process started.</summary>

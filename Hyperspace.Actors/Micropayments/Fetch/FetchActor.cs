@@ -228,7 +228,13 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         Persist(evt, written =>
         {
             _state = _state.Apply(written);
-            Sender.Tell(_state.Find(written.Key, written.Number)!);
+            var authorization = _state.Find(written.Key, written.Number)!;
+            if (written is FetchEvents.Unused)
+            {
+                _services.Spending.Refund(authorization.Signed.Micro);
+            }
+
+            Sender.Tell(authorization);
             SaveSnapshotEvery(SnapshotEvery, () => FetchSnapshot.FromState(_state));
         });
     }

@@ -31,6 +31,11 @@ internal sealed partial class FetchCall
             return refused;
         }
 
+        if (await services.Spending.TakeAsync(offer.Micro).ConfigureAwait(false) is { } overLimit)
+        {
+            return await ReleaseAsync(overLimit).ConfigureAwait(false);
+        }
+
         FetchFaults.Hit(FetchFaults.Reserved);
         var (nonce, header, value) = offer switch
         {
@@ -63,19 +68,26 @@ internal sealed partial class FetchCall
             .ConfigureAwait(false);
         if (recorded.Value is not { } authorization)
         {
-            var persistFailure = recorded.Refusal!;
-            await services
-                .AskSessionAsync<SessionView>(
-                    new SessionCommands.Release(command.SessionId, reservationId, CreateTraceStep(Amount.Zero(amount.Currency), persistFailure, null))
-                )
-                .ConfigureAwait(false);
-            return persistFailure;
+            // After a failed write, the authorization may be in the journal. It is then credited when it expires unused.
+            if (recorded.Refusal!.Code == ErrorCodes.Conflict)
+            {
+                services.Spending.Refund(offer.Micro);
+            }
+
+            return await ReleaseAsync(recorded.Refusal).ConfigureAwait(false);
         }
 
         FetchFaults.Hit(FetchFaults.Journalled);
         return offer is StripeOffer byCard
             ? await MintAndSendAsync(authorization, byCard).ConfigureAwait(false)
             : await SendPaidAsync(authorization, isResend: false).ConfigureAwait(false);
+
+        async Task<Refusal> ReleaseAsync(Refusal reason)
+        {
+            var step = CreateTraceStep(Amount.Zero(amount.Currency), reason, null);
+            await services.AskSessionAsync<SessionView>(new SessionCommands.Release(command.SessionId, reservationId, step)).ConfigureAwait(false);
+            return reason;
+        }
     }
 
     private (byte[] Nonce, string Header, string Value) Sign(TokenOffer offer, ChainToken token)

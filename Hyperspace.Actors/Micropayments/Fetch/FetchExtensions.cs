@@ -8,6 +8,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
@@ -16,7 +17,7 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 public static class FetchExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Fetches"/>. Call this method after registering the engine. Requires the <see cref="PeerOptions"/>,
+    /// Registers <see cref="ActorKeys.Fetches"/>. Requires the engine, the daily quotas, and the <see cref="PeerOptions"/>,
     /// <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services, and the chain services if any chain is configured.
     /// </summary>
     public static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder) => builder.WithFetch(new FetchTimeouts());
@@ -40,7 +41,8 @@ public static class FetchExtensions
                         stripe,
                         resolver.GetService<TimeProvider>(),
                         static () => RandomNumberGenerator.GetBytes(32),
-                        registry
+                        registry,
+                        resolver.GetService<DailyQuotas>().Spending
                     )
                     {
                         Traffic = resolver.GetService<IHttpTrafficLog>(),

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 
@@ -19,6 +20,7 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="Time">The time provider.</param>
 /// <param name="NewNonce">A function that returns 32 random bytes.</param>
 /// <param name="Registry">The registry that resolves the session region.</param>
+/// <param name="Spending">The peer's daily spending limit.</param>
 internal sealed record FetchServices(
     IWallet Wallet,
     FetchClient Client,
@@ -26,7 +28,8 @@ internal sealed record FetchServices(
     StripeClient? Stripe,
     TimeProvider Time,
     Func<byte[]> NewNonce,
-    IReadOnlyActorRegistry Registry
+    IReadOnlyActorRegistry Registry,
+    DailyQuota Spending
 )
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);

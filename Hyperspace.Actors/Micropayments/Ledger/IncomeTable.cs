@@ -13,6 +13,9 @@ internal sealed class IncomeTable(LedgerFile file)
           PRIMARY KEY (day, tool, buyer, currency)) WITHOUT ROWID;
         """;
 
+    /// <summary>The SQL definition of the index of settlements (<see cref="LineKind.Settled"/>). Files from earlier versions lack it.</summary>
+    public const string Index = "CREATE INDEX IF NOT EXISTS lines_settled ON lines (account, currency, amount) WHERE kind = 5";
+
     private const long DaySeconds = 86_400;
 
     /// <summary>Adds an entry's income or refund to the daily totals.</summary>
@@ -36,7 +39,7 @@ internal sealed class IncomeTable(LedgerFile file)
         }
     }
 
-    /// <summary>Returns the income totals, grouped by tool, buyer or day.</summary>
+    /// <summary>Returns the income totals, grouped by tool, buyer or day. Money that is received from a buyer pays its oldest debt first.</summary>
     /// <param name="by">The field to group by.</param>
     /// <param name="since">The first day to include, or null to include all days.</param>
     /// <param name="limit">The maximum number of totals to return.</param>
@@ -50,10 +53,18 @@ internal sealed class IncomeTable(LedgerFile file)
         };
         using var command = file.CreateCommand(
             $"""
-            SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls) FROM income WHERE day >= $since
+            WITH received AS (
+              SELECT substr(account, length($peers) + 1) AS buyer, currency, -sum(CAST(amount AS INTEGER)) AS total FROM lines INDEXED BY lines_settled
+              WHERE kind = 5 AND account >= $peers AND account < $peers || 'z' AND amount LIKE '-%' GROUP BY account, currency),
+            earned AS (
+              SELECT income.*, coalesce(total, 0) AS total, sum(micro) OVER (PARTITION BY buyer, currency ORDER BY day, tool) AS through
+              FROM income LEFT JOIN received USING (buyer, currency))
+            SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls), sum(max(0, min(total, through)) - max(0, min(total, through - micro)))
+            FROM earned WHERE day >= $since
             GROUP BY name, currency ORDER BY {order}, currency LIMIT $limit
             """,
             ("$since", since is { } first ? ToUnixDay(first) : long.MinValue),
+            ("$peers", Account.PeerPrefix),
             ("$limit", limit)
         );
         using var reader = command.ExecuteReader();
@@ -61,17 +72,22 @@ internal sealed class IncomeTable(LedgerFile file)
         while (reader.Read())
         {
             var name = by == IncomeBy.Day ? FormatDay(reader.GetInt64(0)) : reader.GetString(0);
+            var (micro, paid, currency) = (reader.GetInt64(2), reader.GetInt64(4), reader.GetString(1));
             sums.Add(
                 new IncomeSum(
                     name.Length > 0 ? name : null,
-                    new LedgerAmount(reader.GetInt64(2).ToString(CultureInfo.InvariantCulture), reader.GetString(1)),
-                    reader.GetInt64(3)
+                    ToAmount(micro, currency),
+                    reader.GetInt64(3),
+                    ToAmount(paid, currency),
+                    ToAmount(micro - paid, currency)
                 )
             );
         }
 
         return new LedgerIncome(sums);
     }
+
+    private static LedgerAmount ToAmount(long micro, string currency) => new(micro.ToString(CultureInfo.InvariantCulture), currency);
 
     private static long ToUnixDay(DateTimeOffset time) => time.ToUnixTimeSeconds() / DaySeconds;
 

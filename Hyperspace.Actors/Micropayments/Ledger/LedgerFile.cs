@@ -60,6 +60,7 @@ internal sealed class LedgerFile : IDisposable
           account TEXT NOT NULL, currency TEXT NOT NULL, debits TEXT NOT NULL, credits TEXT NOT NULL,
           PRIMARY KEY (account, currency)) WITHOUT ROWID;
         {IncomeTable.Schema}
+        {IncomeTable.Index};
         CREATE TABLE books (id TEXT PRIMARY KEY, sequence_nr INTEGER NOT NULL, book TEXT) WITHOUT ROWID;
         CREATE TABLE skipped (manifest TEXT PRIMARY KEY, count INTEGER NOT NULL) WITHOUT ROWID;
         CREATE TABLE gaps (id TEXT PRIMARY KEY, sequence_nr INTEGER NOT NULL) WITHOUT ROWID;
@@ -98,6 +99,7 @@ internal sealed class LedgerFile : IDisposable
             var file = new LedgerFile(path, SqliteFile.Open(path));
             if (file.QueryInt64("PRAGMA user_version") == SchemaHash)
             {
+                file.Execute(IncomeTable.Index);
                 return file;
             }
 

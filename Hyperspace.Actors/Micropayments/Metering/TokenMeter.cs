@@ -155,7 +155,10 @@ internal sealed class TokenMeter(
             return (await MeterAsync(affordable).ConfigureAwait(false), affordable);
         }
 
-        return (reply, count);
+        // The rest of the strangers' credit allowance may still cover a smaller batch.
+        return count > 1 && reply.Value is VoucherRefused { Code: ErrorCodes.StrangerQuotaExceeded }
+            ? await PayAsync(count / 2).ConfigureAwait(false)
+            : (reply, count);
     }
 
     private Task<Reply<IVoucherReply>> MeterAsync(int count) =>

@@ -77,4 +77,7 @@ public static class SerializerIds
 
     /// <summary>The serializer for circle events.</summary>
     public const int Circles = 5012;
+
+    /// <summary>The serializer for the totals of the daily quotas.</summary>
+    public const int Quotas = 5014;
 }

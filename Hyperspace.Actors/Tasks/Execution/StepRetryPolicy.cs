@@ -14,6 +14,7 @@ internal static class StepRetryPolicy
             ErrorCodes.PaymentRequired,
             ErrorCodes.PaymentInsufficient,
             ErrorCodes.PaymentOverDeposit,
+            ErrorCodes.StrangerQuotaExceeded,
             ErrorCodes.ChannelRefused,
             ErrorCodes.ToolNotFound,
             ErrorCodes.BridgeStarting,
@@ -23,7 +24,14 @@ internal static class StepRetryPolicy
 
     // Any other worker would fail with the same error.
     private static readonly FrozenSet<string> FatalCodes = FrozenSet.ToFrozenSet(
-        [ErrorCodes.BudgetExceeded, ErrorCodes.SessionEnded, ErrorCodes.SessionNotFound, ErrorCodes.OperationDenied, ErrorCodes.LoopDetected],
+        [
+            ErrorCodes.BudgetExceeded,
+            ErrorCodes.DailyLimitExceeded,
+            ErrorCodes.SessionEnded,
+            ErrorCodes.SessionNotFound,
+            ErrorCodes.OperationDenied,
+            ErrorCodes.LoopDetected,
+        ],
         StringComparer.Ordinal
     );
 

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Actors.Tools.Common;
@@ -28,7 +29,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// Validates and runs incoming calls to this peer's tools, and reports each completed call. RPC calls and HTTP calls go through the same checks before their
 /// payment is accepted.
 /// </summary>
-internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalog, Action<CallServed> report, CallLog log)
+internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalog, Action<CallServed> report, CallLog log, DailyQuotas quotas)
 {
     private const int MaxRequestBytes = 2 * 1024 * 1024;
     private const int MaxRequestIdLength = 128;
@@ -116,6 +117,9 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
 
     private bool IsOfferedTo(PeerId? caller, ToolDefinition tool) =>
         tool.Audience.IsPublic || (caller is not null && peer.Directory.IsInAudience(caller.ToString(), tool.Audience));
+
+    /// <summary>Counts a stranger's free call against the daily quota. Returns a refusal, or null if the tool may run.</summary>
+    public ValueTask<Refusal?> AdmitFreeCallAsync(string caller) => quotas.AdmitFreeCallAsync(caller);
 
     /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
     public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, CancellationToken cancellationToken) =>

@@ -39,6 +39,7 @@ internal sealed record RemoteCallAttempt(
             ErrorCodes.PaymentBadSignature,
             ErrorCodes.PaymentInsufficient,
             ErrorCodes.PaymentOverDeposit,
+            ErrorCodes.StrangerQuotaExceeded,
             ErrorCodes.PaymentRequired,
             ErrorCodes.ChannelNotFound,
             ErrorCodes.ToolNotFound,

@@ -161,8 +161,12 @@ internal sealed class RemoteToolStream(
             LimitMicro = payment.AuthorizedAmount.MicroUnits,
             Agreed = ToolDescriptors.ToWire(price),
         };
-        var error = await ReadAsync(request, tool, payment, deadline).ConfigureAwait(false);
+
+        // Without further vouchers, the provider would wait until it times out.
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(deadline, payment.LimitReached);
+        var error = await ReadAsync(request, tool, payment, reading.Token).ConfigureAwait(false);
         await payment.EndAsync().ConfigureAwait(false);
+        error = error is not null && payment.LimitReached.IsCancellationRequested ? payment.Failure : error;
 
         // The charge includes tokens that were paid for but lost in transit. If the stream was interrupted, the provider's journal determines the cost.
         var status = await Services
@@ -326,7 +330,9 @@ internal sealed class RemoteToolStream(
 
     /// <summary>Converts a tool's error string, which starts with an error code, to a refusal.</summary>
     private static Refusal ParseToolError(string error) =>
-        ErrorText.Parse(error) is { Code: ErrorCodes.ToolFailed } failure ? failure : new Refusal(ErrorCodes.ToolFailed, error);
+        ErrorText.Parse(error) is { Code: ErrorCodes.ToolFailed or ErrorCodes.StrangerQuotaExceeded } failure
+            ? failure
+            : new Refusal(ErrorCodes.ToolFailed, error);
 
     private static string? FormatError(Refusal? error) => error?.ToErrorText();
 

@@ -34,6 +34,7 @@ internal sealed class StreamPayment(
     private const int MaxVouchersInFlight = 32;
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(20);
     private readonly SemaphoreSlim _voucherSlots = new(MaxVouchersInFlight);
+    private readonly CancellationTokenSource _limitReached = new();
     private readonly List<Task> _pendingSends = [];
     private long _paidTokens;
 
@@ -48,6 +49,9 @@ internal sealed class StreamPayment(
 
     /// <summary>The reason that a voucher failed, or null if none failed. The stream cannot continue after a failure.</summary>
     public Refusal? Failure { get; private set; }
+
+    /// <summary>Canceled when the daily spending limit stops a voucher. <see cref="Failure"/> then holds the refusal.</summary>
+    public CancellationToken LimitReached => _limitReached.Token;
 
     /// <summary>Opens the channel if necessary and signs the first voucher. Returns a <see cref="Refusal"/> if no voucher was signed.</summary>
     public async Task<Reply<VoucherSigned>> BeginAsync(PaymentTerms payment, IdentityBinding binding)
@@ -95,16 +99,25 @@ internal sealed class StreamPayment(
     /// <summary>Waits for all in-flight vouchers.</summary>
     public Task EndAsync() => Task.WhenAll(_pendingSends);
 
-    public void Dispose() => _voucherSlots.Dispose();
+    public void Dispose()
+    {
+        _voucherSlots.Dispose();
+        _limitReached.Dispose();
+    }
 
     private async Task SendVoucherAsync(Amount increment)
     {
         try
         {
-            if (
-                await services.AskChannelAsync<VoucherSigned>(new MeteringCommands.Raise(channelKey, requestId, increment)).ConfigureAwait(false)
-                is not { Value: { } signed }
-            )
+            var signing = await services.AskChannelAsync<VoucherSigned>(new MeteringCommands.Raise(channelKey, requestId, increment)).ConfigureAwait(false);
+            if (signing.Refusal is { Code: ErrorCodes.DailyLimitExceeded } overLimit)
+            {
+                Failure = overLimit;
+                await _limitReached.CancelAsync().ConfigureAwait(false);
+                return;
+            }
+
+            if (signing.Value is not { } signed)
             {
                 Failure ??= new Refusal(ErrorCodes.PaymentInsufficient, "The payment channel could not sign another voucher for this stream.");
                 return;

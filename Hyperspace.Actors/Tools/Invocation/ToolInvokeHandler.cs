@@ -177,6 +177,13 @@ internal sealed partial class ToolInvokeHandler(
             }
         }
 
+        var joinsFreeRun = request.ToEnd && !freeRuns.IsFull && freeRuns.IsRunning(key);
+        if (result is null && paid is null && !joinsFreeRun && await calls.AdmitFreeCallAsync(caller).ConfigureAwait(false) is { } overQuota)
+        {
+            yield return Refused(overQuota);
+            yield break;
+        }
+
         if (result is null && paid is not null)
         {
             result = await paidRuns

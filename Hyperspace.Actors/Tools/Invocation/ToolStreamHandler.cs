@@ -131,7 +131,10 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
 
         try
         {
-            if (!free && await AdmitAsync(new(call.Caller.ToString()), stream.ChannelId, request).ConfigureAwait(false) is { } admissionRefusal)
+            var admissionRefusal = free
+                ? await calls.AdmitFreeCallAsync(call.Caller.ToString()).ConfigureAwait(false)
+                : await AdmitAsync(new(call.Caller.ToString()), stream.ChannelId, request, tool.Definition.GetCost(1)).ConfigureAwait(false);
+            if (admissionRefusal is not null)
             {
                 yield return Refused(admissionRefusal);
                 yield break;
@@ -319,9 +322,9 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
     /// <summary>
     /// Accepts the first voucher and verifies that the request id has not been charged before. Returns a refusal, or null if the stream can start.
     /// </summary>
-    private async Task<Refusal?> AdmitAsync(PayerId payer, ChannelId channelId, ToolStreamRequest request)
+    private async Task<Refusal?> AdmitAsync(PayerId payer, ChannelId channelId, ToolStreamRequest request, Amount firstCharge)
     {
-        var reply = await AcceptVoucherAsync(channelId, payer, request.Voucher).ConfigureAwait(false);
+        var reply = await AcceptVoucherAsync(channelId, payer, request.Voucher, firstCharge.MicroUnits).ConfigureAwait(false);
         if (reply.Value is not VoucherAccepted)
         {
             return reply.Value is VoucherRefused refused ? new Refusal(refused.Code, refused.Message) : reply.Refusal;
@@ -334,8 +337,8 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
         };
     }
 
-    private Task<Reply<IVoucherReply>> AcceptVoucherAsync(ChannelId channelId, PayerId payer, Voucher voucher) =>
-        AskChannelAsync<IVoucherReply>(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
+    private Task<Reply<IVoucherReply>> AcceptVoucherAsync(ChannelId channelId, PayerId payer, Voucher voucher, ulong firstChargeMicro = 0) =>
+        AskChannelAsync<IVoucherReply>(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher) { FirstChargeMicro = firstChargeMicro });
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
     private async Task<Reply<T>> AskChannelAsync<T>(IPayeeChannelMessage message)

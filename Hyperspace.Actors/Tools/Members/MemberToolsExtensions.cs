@@ -9,6 +9,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
@@ -66,7 +67,7 @@ internal static class MemberToolsExtensions
                     var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
                     var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
                     var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new ToolResultCache(PaidOutcomes.For(system)));
-                    var calls = new InboundToolCalls(peer, catalog, system.Report, callLog);
+                    var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
                     var handler = ToolInvokeHandler.Create(calls, registry, outcomes, new UnsentResponseLimiter(), peer.Time, log);
                     InvocationRouter.Serve(cluster, handler, new ToolRegistryReadCopy(system, catalog), peer.Options.Database?.Status, peer.Time);
                 }

@@ -65,8 +65,19 @@ internal static class LedgerMethods
                     var by = Enum.Parse<IncomeBy>(request.By, ignoreCase: true);
                     var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit);
                     var income = await actors.AskAsync<ActorKeys.Ledger, LedgerIncome>(query, cancellationToken: ct);
-                    return ApiResults.MapAll(income.Sums, s => new Dto.Income(s.Name, s.Amount.Currency, ToApi(s.Amount), s.Calls));
+                    return ApiResults.MapAll(income.Sums, s => new Dto.Income(
+                        s.Name,
+                        s.Amount.Currency,
+                        ToApi(s.Amount),
+                        s.Calls,
+                        ToApi(s.Paid),
+                        ToApi(s.Owed)
+                    ));
                 }
+            ),
+            ApiMethod.Create(
+                async (Dto.LedgerToday _, CancellationToken ct) =>
+                    ToApi(await actors.AskAsync<ActorKeys.Quotas, QuotaUsage>(new QuotaCommands.Get(), cancellationToken: ct))
             ),
             ApiMethod.Create(
                 async (Dto.LedgerSettlements request, CancellationToken ct) =>
@@ -153,6 +164,17 @@ internal static class LedgerMethods
         amount.Currency == "WEI" || amount.Units.Length > MaxDigits
             ? new Dto.ExactNumber(amount.Units, IsText: true)
             : new Dto.ExactNumber(decimal.Parse(amount.Units, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) / Amount.Scale);
+
+    private static Dto.DailyUsage ToApi(QuotaUsage usage) =>
+        new(
+            (decimal)usage.Spending.Used / Amount.Scale,
+            (decimal)usage.Spending.Limit / Amount.Scale,
+            (decimal)usage.StrangerCredit.Used / Amount.Scale,
+            (decimal)usage.StrangerCredit.Limit / Amount.Scale,
+            (long)usage.StrangerCalls.Used,
+            (long)usage.StrangerCalls.Limit,
+            usage.ResetsAt
+        );
 
     private static Dto.StatementLine ToApi(LedgerLine line) =>
         new(

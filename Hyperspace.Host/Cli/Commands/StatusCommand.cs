@@ -3,8 +3,10 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -17,11 +19,25 @@ internal static class StatusCommand
             {
                 var info = await client.CallAsync("node.info", null, ct);
                 info!["health"] = await client.CallAsync("node.health", null, ct);
+                info["today"] = await GetTodayAsync(client, ct);
                 info["findings"] = JsonSerializer.SerializeToNode((await DoctorCommand.GetDiagnosisAsync(client, ct)).Findings, ApiJson.Options);
                 return info;
             },
             PrintStatus
         );
+
+    /// <summary>Returns today's usage, or the error text. The rest of the status matters most when the journal cannot be read.</summary>
+    private static async Task<JsonNode?> GetTodayAsync(ApiClient client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.CallAsync("ledger.today", null, cancellationToken);
+        }
+        catch (CommandException e)
+        {
+            return $"unknown: {e.Message}";
+        }
+    }
 
     /// <summary>Prints the peer's status. Only unhealthy components are listed.</summary>
     private static void PrintStatus(JsonNode? info)
@@ -36,6 +52,14 @@ internal static class StatusCommand
         if (info["circles"] is JsonArray { Count: 0 })
         {
             info["circles"] = "none (run 'hyperspace circle create NAME' to share with your team)";
+        }
+
+        if (info["today"] is JsonObject today)
+        {
+            info["today"] = $"{today["spent"]} of {today["dailyLimit"]} USDC spent";
+            info["strangers"] =
+                $"{today["strangerCreditUsed"]} of {today["strangerCredit"]} USDC credit and "
+                + $"{today["strangerCallsUsed"]} of {today["strangerCalls"]} free calls used today";
         }
 
         var inProgress = info["underway"].Deserialize<IReadOnlyList<LongWork>>(ApiJson.Options)!;

@@ -63,7 +63,22 @@ internal sealed class StartOptions
 
     private readonly Option<string?> _maxCredit = new("--max-credit")
     {
-        Description = "The maximum deposit, in USDC, to accept from a payer on credit (default: 10). [env: HYPERSPACE_MAX_CREDIT]",
+        Description = "The maximum credit, in USDC, for each circle member or trusted peer (default: 10). [env: HYPERSPACE_MAX_CREDIT]",
+    };
+
+    private readonly Option<string?> _strangerCredit = new("--stranger-credit")
+    {
+        Description = "The credit per day, in USDC, for all strangers together (default: 1). [env: HYPERSPACE_STRANGER_CREDIT]",
+    };
+
+    private readonly Option<string?> _strangerCalls = new("--stranger-calls")
+    {
+        Description = "The number of calls per day to free tools and workers for all strangers together (default: 1000). [env: HYPERSPACE_STRANGER_CALLS]",
+    };
+
+    private readonly Option<string?> _dailyLimit = new("--daily-limit")
+    {
+        Description = "The maximum amount, in USDC, that this peer pays per day over all interfaces (default: 5). [env: HYPERSPACE_DAILY_LIMIT]",
     };
 
     private readonly Option<string?> _strangerNotes = new("--stranger-notes")
@@ -134,7 +149,10 @@ internal sealed class StartOptions
             _relayLimits.Circuits,
             _relayLimits.Bytes,
             _relayLimits.Seconds,
+            _dailyLimit,
             _maxCredit,
+            _strangerCredit,
+            _strangerCalls,
             _strangerNotes,
             _noRefunds,
             _chains,
@@ -182,7 +200,10 @@ internal sealed class StartOptions
                 Planner = _planner.Read(parsed),
                 Embedder = _embedder.Read(parsed),
             },
-            MaxCreditMicro = ParseMaxCredit(Settings.Resolve(parsed, _maxCredit, "MAX_CREDIT", "10")),
+            MaxCreditMicro = ParseMicroUsdc(Settings.Resolve(parsed, _maxCredit, "MAX_CREDIT", "10")),
+            StrangerCreditMicro = ParseMicroUsdc(Settings.Resolve(parsed, _strangerCredit, "STRANGER_CREDIT", "1")),
+            StrangerCalls = ParseCalls(Settings.Resolve(parsed, _strangerCalls, "STRANGER_CALLS", "1000")),
+            DailyLimitMicro = ParseMicroUsdc(Settings.Resolve(parsed, _dailyLimit, "DAILY_LIMIT", "5")),
             Memory = new MemoryOptions { MaxStrangerBytes = ParseMegabytes(Settings.Resolve(parsed, _strangerNotes, "STRANGER_NOTES", "")) },
             RefundsFailedCalls = !Settings.IsSet(parsed, _noRefunds),
             Chains = ChainsFile.Read(Settings.Resolve(parsed, _chains, "CHAINS", "").Text is { Length: > 0 } file ? file : null, data),
@@ -233,7 +254,12 @@ internal sealed class StartOptions
             _ => throw CommandException.Usage($"{setting.Source}: invalid value '{setting.Text}'. Specify none, outlines or public."),
         };
 
-    private static ulong ParseMaxCredit((string Text, string Source) setting) =>
+    private static ulong ParseCalls((string Text, string Source) setting) =>
+        long.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var calls)
+            ? (ulong)calls
+            : throw CommandException.Usage($"{setting.Source}: invalid number of calls '{setting.Text}'. Specify an integer of 0 or more.");
+
+    private static ulong ParseMicroUsdc((string Text, string Source) setting) =>
         Amount.TryParse(setting.Text, Currency.Usdc, out var max, out var error) ? max.MicroUnits : throw CommandException.Usage($"{setting.Source}: {error}");
 
     private static List<Multiaddr> ParseAddresses((string Text, string Source) setting) =>

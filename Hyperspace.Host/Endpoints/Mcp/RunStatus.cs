@@ -31,7 +31,11 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
         var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
         var budget = session.Budget;
         var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : DescribeFailure(s))}, {s.Cost} {budget.Currency}");
-        return TextResult($"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{string.Concat(calls.TakeLast(50))}");
+        var today = await run.Api.CallAsync(new LedgerToday(), cancellationToken);
+        return TextResult(
+            $"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{string.Concat(calls.TakeLast(50))}\n"
+                + $"Today: {today.Spent} USDC spent of this peer's daily limit of {today.DailyLimit}."
+        );
     }
 
     private string DescribeFailure(TraceStep step) =>

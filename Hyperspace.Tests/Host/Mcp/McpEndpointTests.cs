@@ -51,6 +51,28 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Seven_runs_together_cannot_exceed_the_daily_limit()
+    {
+        await _seller.Peer.CallAsync("trust.set", new() { ["peerId"] = _buyer.PeerId });
+        for (var run = 1; run <= 7; run++)
+        {
+            await using var client = await ConnectAsync(AgentRunCache.NewId());
+            var result = await client.CallToolAsync(
+                "pay",
+                new Dictionary<string, object?>
+                {
+                    ["to"] = _seller.Peer.PeerId,
+                    ["amount"] = 1,
+                    ["reason"] = "thanks",
+                }
+            );
+            Assert.Equal(run > 5, JsonSerializer.Serialize(result, McpJsonUtilities.DefaultOptions).Contains("--daily-limit", StringComparison.Ordinal));
+        }
+
+        Assert.Equal(5, (await _seller.Peer.CallAsync("ledger.income"))["result"]![0]!["owed"]!.GetValue<decimal>());
+    }
+
+    [Fact]
     public async Task Lessons_from_a_paid_call_and_the_remaining_budget_carry_over_to_the_next_task()
     {
         await _seller.RegisterAsync("count", 0.01m);
@@ -75,7 +97,10 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         );
 
         // The next task starts with no calls, but earlier spending still counts against the budget.
-        Assert.Equal("0.99 USDC left; 0 spent for this task.", await CallSuccessfullyAsync(client, "status", []));
+        Assert.Equal(
+            "0.99 USDC left; 0 spent for this task.\nToday: 0.01 USDC spent of this peer's daily limit of 5.",
+            await CallSuccessfullyAsync(client, "status", [])
+        );
         var recalled = await CallSuccessfullyAsync(client, "recall", new() { ["query"] = "counting the things served" });
         Assert.Contains("Ask once.", recalled, StringComparison.Ordinal);
         Assert.Contains("served 1", recalled, StringComparison.Ordinal);
@@ -174,7 +199,8 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         }
 
         Assert.Equal(
-            $"0.4 USDC left; 0.6 spent for this task.{string.Concat(Enumerable.Repeat($"\npayment:{_seller.PeerId}: ok, 0.3 USDC", 2))}",
+            $"0.4 USDC left; 0.6 spent for this task.{string.Concat(Enumerable.Repeat($"\npayment:{_seller.PeerId}: ok, 0.3 USDC", 2))}"
+                + $"\nToday: {before + 0.6m:0.######} USDC spent of this peer's daily limit of 5.",
             await CallSuccessfullyAsync(client, "status", [])
         );
         Assert.True((await client.CallToolAsync("pay", Payment(0.41m))).IsError);

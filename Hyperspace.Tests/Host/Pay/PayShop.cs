@@ -140,7 +140,8 @@ internal sealed class PayShop : IAsyncDisposable
             new ProviderServices(null!, options, null!, TimeProvider.System, new Circles.FakePeerDirectory()),
             catalog,
             _ => { },
-            new CallLog(NullLogger.Instance, TimeProvider.System)
+            new CallLog(NullLogger.Instance, TimeProvider.System),
+            quotas: null!
         );
         var registry = (IReadOnlyActorRegistry)_engine.Services.GetService(typeof(IReadOnlyActorRegistry))!;
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -35,7 +36,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
+            builder => builder.WithSessions().WithDailyQuotas().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
             services => services.AddSingleton(ChannelPair.Payer).AddSingleton<TimeProvider>(_time).AddSingleton<IChains>(_chain),
             options => options with { Chains = [_chain.Options] }
         );
@@ -186,6 +187,23 @@ public sealed class FetchActorTests : IAsyncLifetime
         _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
         await AssertBudgetAsync(spent: 1000, reserved: 0);
+    }
+
+    [Fact]
+    public async Task Authorization_counts_toward_the_daily_limit_until_it_expires_unused()
+    {
+        Assert.Null(await _engine.Services.GetRequiredService<DailyQuotas>().Spending.TakeAsync(_engine.Options.DailyLimitMicro - 1_500));
+        _server.Handler = request => request.Pays ? null : Challenge();
+        Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
+        Assert.Equal(ErrorCodes.DailyLimitExceeded, (await RefusedAsync("b")).Code);
+        Assert.Single(_server.Credentials);
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
+
+        _time.Advance(TimeSpan.FromMinutes(10));
+        await CheckAuthorizationsAsync();
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
+        Assert.Equal(FetchPayment.Paid, (await FetchedAsync("b")).Payment);
+        Assert.Equal(ErrorCodes.DailyLimitExceeded, (await RefusedAsync("c")).Code);
     }
 
     [Fact]

@@ -5,6 +5,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -32,7 +33,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
+            builder => builder.WithSessions().WithDailyQuotas().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
             services => services.AddSingleton(ChannelPair.Payer).AddSingleton<TimeProvider>(_time),
             options => options with { Stripe = new StripeOptions(Key, "pm_1", new Uri(new Uri(_stripe.Url), "/")) }
         );

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
@@ -101,7 +102,18 @@ public class LedgerProjectionTests
         Assert.Equal([(ChannelPair.Payer.PeerId.ToString(), "50", 4)], Sums(ledger.Income.Sum(IncomeBy.Buyer, null, 10)));
         Assert.Equal([("2026-01-03", "5", 1), ("2026-01-02", "45", 3)], Sums(ledger.Income.Sum(IncomeBy.Day, null, 10)));
         Assert.Equal([("write", "5", 1), ("search", "0", 0)], Sums(ledger.Income.Sum(IncomeBy.Tool, journal.Now, 10)));
+        Assert.Equal([("0", "50")], PaidAndOwed(IncomeBy.Buyer));
+
+        // Money that is received pays the oldest debt first. Money that this peer pays is not income.
+        var buyer = ChannelPair.PayerId.Value;
+        journal.Add("channel-list", new ChannelListEvents.ExternalPaymentRecorded(buyer, Amount.MicroUsdc(47), IsReceived: true, null, null));
+        journal.Add("channel-list", new ChannelListEvents.ExternalPaymentRecorded(buyer, Amount.MicroUsdc(9), IsReceived: false, null, null));
+        CatchUp(ledger.Projection);
+        Assert.Equal([("2", "3"), ("45", "0")], PaidAndOwed(IncomeBy.Day));
+        Assert.Equal([("47", "3")], PaidAndOwed(IncomeBy.Buyer));
         Assert.True(Audit(journal, ledger).Ok);
+
+        IEnumerable<(string, string)> PaidAndOwed(IncomeBy by) => ledger.Income.Sum(by, null, 10).Sums.Select(s => (s.Paid.Units, s.Owed.Units));
 
         static IEnumerable<(string?, string, long)> Sums(LedgerIncome income) => income.Sums.Select(s => (s.Name, s.Amount.Units, s.Calls));
 

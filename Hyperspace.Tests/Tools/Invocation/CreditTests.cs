@@ -34,6 +34,8 @@ public sealed class CreditTests : IAsyncLifetime
             );
         }
 
+        await CallAsync(_a, "trust.set", new JsonObject { ["peerId"] = _b.PeerId });
+        await CallAsync(_b, "trust.set", new JsonObject { ["peerId"] = _a.PeerId });
         await CallAsync(_a, "node.connect", new JsonObject { ["multiaddr"] = _b.Address.ToString() });
     }
 

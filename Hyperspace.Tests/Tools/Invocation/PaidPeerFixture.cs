@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Tools.Invocation;
 /// <summary>A full, honest peer that sells two tools over loopback: <c>count</c> for 0.001 and <c>dear</c> for 1.</summary>
 public sealed class PaidPeerFixture : IAsyncLifetime
 {
-    public PeerProcessFixture Peer { get; } = new();
+    public PeerProcessFixture Peer { get; init; } = new();
 
     public PeerId PeerId { get; private set; } = null!;
 
@@ -60,7 +60,7 @@ public sealed class PaidPeerFixture : IAsyncLifetime
     }
 
     /// <summary>Registers the tool under a name, or changes its price, and returns the tool id.</summary>
-    internal async Task<string> RegisterAsync(string name, decimal price, int perTokens = 0, string currency = "USDC")
+    internal async Task<string> RegisterAsync(string name, decimal price, int perTokens = 0, string currency = "USDC", Uri? url = null)
     {
         var registered = await Peer.CallAsync(
             "tool.register",
@@ -73,7 +73,7 @@ public sealed class PaidPeerFixture : IAsyncLifetime
                 ["price"] = price,
                 ["currency"] = currency,
                 ["perTokens"] = perTokens,
-                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = Tool.Url.ToString() },
+                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = (url ?? Tool.Url).ToString() },
             }
         );
         return registered["result"]!["toolId"]!.GetValue<string>();

@@ -15,6 +15,7 @@ public sealed class PriceLimitTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Task.WhenAll(_buyer.InitializeAsync(), _seller.InitializeAsync());
+        await _seller.Peer.CallAsync("trust.set", new JsonObject { ["peerId"] = _buyer.PeerId });
         await _buyer.CallAsync("node.connect", new JsonObject { ["multiaddr"] = _seller.Peer.Address.ToString() });
         _session = (await _buyer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["result"]!["id"]!.GetValue<string>();
     }

@@ -61,7 +61,7 @@ public sealed class StreamCostTests : LongTimeoutTestKit
             null!,
             new Circles.FakePeerDirectory()
         );
-        var calls = new InboundToolCalls(services, catalog, _ => { }, new CallLog(NullLogger.Instance, TimeProvider.System));
+        var calls = new InboundToolCalls(services, catalog, _ => { }, new CallLog(NullLogger.Instance, TimeProvider.System), quotas: null!);
         var request = new ToolStreamRequest
         {
             RequestId = "s",

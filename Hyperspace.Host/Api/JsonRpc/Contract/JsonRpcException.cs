@@ -52,6 +52,8 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
         ErrorCodes.BridgeStarting,
         ErrorCodes.PriceChanged,
         ErrorCodes.NotImplemented,
+        ErrorCodes.DailyLimitExceeded,
+        ErrorCodes.StrangerQuotaExceeded,
     ];
 
     public int Code { get; } = code;

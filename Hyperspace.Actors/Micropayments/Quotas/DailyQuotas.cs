@@ -1,0 +1,47 @@
+using Akka.Hosting;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+
+namespace Hyperspace.Actors.Micropayments.Quotas;
+
+/// <summary>The daily quotas of a peer. Each process of the peer has one instance.</summary>
+internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory, IReadOnlyActorRegistry registry, TimeProvider time) : IDisposable
+{
+    /// <summary>The limit on everything that this peer pays. All currencies count at face value.</summary>
+    public DailyQuota Spending { get; } = new(QuotaKind.Spending, options.DailyLimitMicro, registry, time);
+
+    /// <summary>The credit that all strangers share.</summary>
+    public DailyQuota StrangerCredit { get; } = new(QuotaKind.StrangerCredit, options.StrangerCreditMicro, registry, time);
+
+    /// <summary>The free calls that all strangers share.</summary>
+    public DailyQuota StrangerCalls { get; } = new(QuotaKind.StrangerCalls, options.StrangerCalls, registry, time);
+
+    private IEnumerable<DailyQuota> All => [Spending, StrangerCredit, StrangerCalls];
+
+    /// <summary>Returns the quota of a kind.</summary>
+    public DailyQuota Get(QuotaKind kind) => All.First(quota => quota.Kind == kind);
+
+    /// <summary>Returns whether the quotas for strangers currently apply to a peer.</summary>
+    public bool IsStranger(string peerId) => !directory.IsTrusted(peerId);
+
+    /// <summary>Counts a free call if the caller is a stranger. Returns a refusal, or null if the tool may run.</summary>
+    public ValueTask<Refusal?> AdmitFreeCallAsync(string caller) => IsStranger(caller) ? StrangerCalls.TakeAsync(1) : default;
+
+    /// <summary>Returns the unused parts of all leases to the leader.</summary>
+    public void ReturnLeases()
+    {
+        foreach (var quota in All)
+        {
+            quota.ReturnLease();
+        }
+    }
+
+    public void Dispose()
+    {
+        Spending.Dispose();
+        StrangerCredit.Dispose();
+        StrangerCalls.Dispose();
+    }
+}

@@ -1,0 +1,42 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
+
+namespace Hyperspace.Actors.Micropayments.Quotas;
+
+/// <summary>Extension methods that add the daily quotas to a peer. Both methods require the <see cref="DailyQuotas"/> service.</summary>
+internal static class QuotaExtensions
+{
+    /// <summary>Registers <see cref="ActorKeys.Quotas"/> in the leader.</summary>
+    public static AkkaConfigurationBuilder WithDailyQuotas(this AkkaConfigurationBuilder builder) =>
+        builder
+            .WithJournalFormat("hyperspace-quotas", SerializerIds.Quotas, QuotaState.Format)
+            .WithEntities<ActorKeys.Quotas>(
+                "quotas",
+                (_, _, resolver) =>
+                {
+                    var (quotas, time) = (resolver.GetService<DailyQuotas>(), resolver.GetService<TimeProvider>());
+                    return _ => ActorProps.Create(() => new QuotaActor(quotas, time));
+                },
+                _ => QuotaActor.EntityId
+            )
+            .WithQuotaLeases();
+
+    /// <summary>Returns this process's unused leases when the process stops.</summary>
+    public static AkkaConfigurationBuilder WithQuotaLeases(this AkkaConfigurationBuilder builder) =>
+        builder.WithActors(
+            (system, _, resolver) =>
+            {
+                var quotas = resolver.GetService<DailyQuotas>();
+                CoordinatedShutdown
+                    .Get(system)
+                    .AddTask(CoordinatedShutdown.PhaseBeforeClusterShutdown, "return-quota-leases", () =>
+                    {
+                        quotas.ReturnLeases();
+                        return Task.FromResult(Akka.Done.Instance);
+                    });
+            }
+        );
+}

@@ -1,0 +1,62 @@
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts.Micropayments;
+
+namespace Hyperspace.Actors.Micropayments.Quotas;
+
+/// <summary>The leased totals of the daily quotas on one UTC day. Each change is persisted as a whole state. This type is immutable and does no I/O.</summary>
+internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong StrangerCreditMicro = 0, ulong StrangerCalls = 0)
+{
+    /// <summary>The journal format of the state (<c>quotas_journal.proto</c>).</summary>
+    public static JournalFormat Format { get; } =
+        new JournalFormat().Map<QuotaState, Journal.QuotaTotals>(
+            "quota-totals:1",
+            s =>
+                new()
+                {
+                    Day = s.Day,
+                    SpendingMicro = s.SpendingMicro,
+                    StrangerCreditMicro = s.StrangerCreditMicro,
+                    StrangerCalls = s.StrangerCalls,
+                },
+            m => new(m.Day, m.SpendingMicro, m.StrangerCreditMicro, m.StrangerCalls)
+        );
+
+    /// <summary>Returns the UTC day of a time, in days since the Unix epoch.</summary>
+    public static int GetDay(DateTimeOffset time) => (int)(time.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay);
+
+    /// <summary>Returns the time at which a day ends.</summary>
+    public static DateTimeOffset GetEnd(int day) => DateTimeOffset.UnixEpoch.AddDays(day + 1);
+
+    /// <summary>Returns the leased total of a quota.</summary>
+    public ulong GetUsed(QuotaKind kind) =>
+        kind switch
+        {
+            QuotaKind.Spending => SpendingMicro,
+            QuotaKind.StrangerCredit => StrangerCreditMicro,
+            _ => StrangerCalls,
+        };
+
+    /// <summary>Returns the state at a time. A later day starts at zero. A clock that was set back does not reset the totals.</summary>
+    public QuotaState At(DateTimeOffset now) => GetDay(now) is var today && today > Day ? new QuotaState(today) : this with { Day = today };
+
+    /// <summary>Returns the state after a lease, and the lease. The total never exceeds <paramref name="limit"/>.</summary>
+    public (QuotaState State, QuotaLease Lease) Decide(QuotaCommands.Lease lease, ulong limit)
+    {
+        var used = GetUsed(lease.Kind);
+        var remaining = limit - Math.Min(used, limit);
+        var units = remaining < lease.MinUnits ? 0 : Math.Min(lease.MaxUnits, remaining);
+        return (WithUsed(lease.Kind, used + units), new QuotaLease(Day, units, used + units));
+    }
+
+    /// <summary>Returns the state after a correction. A lease from an earlier day has expired, so returning it changes nothing.</summary>
+    public QuotaState Decide(QuotaCommands.Adjust adjust) =>
+        (adjust.Day ?? Day) == Day ? WithUsed(adjust.Kind, (ulong)Int128.Max((Int128)GetUsed(adjust.Kind) + adjust.Units, 0)) : this;
+
+    private QuotaState WithUsed(QuotaKind kind, ulong used) =>
+        kind switch
+        {
+            QuotaKind.Spending => this with { SpendingMicro = used },
+            QuotaKind.StrangerCredit => this with { StrangerCreditMicro = used },
+            _ => this with { StrangerCalls = used },
+        };
+}
