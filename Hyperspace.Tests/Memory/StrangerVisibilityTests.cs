@@ -51,7 +51,7 @@ public class StrangerVisibilityTests
             .Range(0, 100_000)
             .Select(i => $"w{i}")
             .First(word => MemoryPeer.Words.GetQueryTerms(word)[0] is var term && term >= prefix.First && term <= prefix.Last);
-        await mesh.Members[0].StoreAsync(collision);
+        await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("other", collision, Audience.Public));
         await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("", "The ferry\u200b is late.", Audience.Public, ["delay"]));
         await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("", "The ferry is blue.", Audience.Public));
 

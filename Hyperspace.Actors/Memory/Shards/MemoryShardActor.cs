@@ -147,8 +147,11 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 
     /// <summary>Replies to the caller once a write has completed. Until then, the change exists in memory but not yet on disk.</summary>
     private void ReplyAfterWrite(Task write, IActorRef caller, Refusal? refusal = null) =>
-        AwaitWriteAsync(write, refusal)
-            .PipeTo(caller, Self, failure: e =>
+        write.PipeTo(
+            caller,
+            Self,
+            () => refusal ?? (object)Akka.Done.Instance,
+            e =>
             {
                 if (e is DatabaseException)
                 {
@@ -158,7 +161,8 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 
                 _writeFailures.Tell(new WriteFailed(e));
                 return new Refusal(ErrorCodes.JournalFailed, "The peer that hosts the replica could not write to its disk.");
-            });
+            }
+        );
 
     private (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxBytes, bool isTrusted)
     {
@@ -219,12 +223,6 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         }
 
         PullNext();
-    }
-
-    private static async Task<object> AwaitWriteAsync(Task write, Refusal? refusal)
-    {
-        await write.ConfigureAwait(false);
-        return (object?)refusal ?? Akka.Done.Instance;
     }
 
     private void NotifyIfChanged(VnodeContent before)
