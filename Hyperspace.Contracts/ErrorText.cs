@@ -11,6 +11,11 @@ public static class ErrorText
     private const string Separator = ": ";
     private static readonly SearchValues<char> CodeCharacters = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
 
+    private static readonly HashSet<string> KnownCodes = [.. typeof(ErrorCodes).GetFields().Select(code => code.GetValue(null)).OfType<string>()];
+
+    /// <summary>Returns the code of an error string if it is one of the <see cref="ErrorCodes"/>, or an empty string. Any other code is free text.</summary>
+    public static string GetKnownCode(string text) => GetCode(text) is var code && KnownCodes.Contains(code) ? code : "";
+
     /// <summary>Formats a failure as <c>CODE: message</c>, or as the message alone if the code is empty.</summary>
     public static string Format(string code, string message) => code.Length == 0 ? message : code + Separator + message;
 

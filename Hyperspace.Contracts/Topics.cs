@@ -9,6 +9,9 @@ public static class Topics
     /// <summary>The prefix of the trajectory topics.</summary>
     public const string TrajectoriesPrefix = "hyperspace/trajectories/";
 
+    /// <summary>The task type under which the outline of a run is published if the run's own task type is not public.</summary>
+    public const string UntypedTaskType = "untyped";
+
     /// <summary>The parent of all settlement topics. Peers that keep a ledger subscribe to this topic.</summary>
     public const string Settlements = "hyperspace/settlements";
 

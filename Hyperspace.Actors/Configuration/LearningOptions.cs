@@ -83,6 +83,9 @@ public sealed record ExperienceLimits
     /// The maximum disk space, in bytes, for the full (untruncated) versions of other peers' large runs. The limit applies to all task types combined.
     /// </summary>
     public long MaxBodyBytes { get; init; } = 1L << 30;
+
+    /// <summary>The maximum disk space, in bytes, for the runs and outlines of all strangers together. If null, the default of 2.5 MB applies.</summary>
+    public long? MaxStrangerBytes { get; init; }
 }
 
 /// <summary>Options for learning from runs. All models are optional.</summary>

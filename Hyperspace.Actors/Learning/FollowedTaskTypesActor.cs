@@ -6,12 +6,13 @@ using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Persists the list of task types that this peer follows (subscribes to). Also makes sure that each followed task type has a running actor. There is one
-/// instance per peer.
+/// Persists the task types that this peer follows (subscribes to), and those that it uses only privately or in circles. Also makes sure that each followed task
+/// type has a running actor. There is one instance per peer.
 /// </summary>
 internal sealed class FollowedTaskTypesActor : JournaledActor
 {
@@ -24,6 +25,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
     public const string EntityId = "all";
 
     private readonly SortedSet<string> _followed = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _private = new(StringComparer.Ordinal);
     private readonly AuthorRateLimiter _joinRateLimiter = new(perWindow: 1, window: TimeSpan.FromMinutes(1), maxAuthors: 64);
     private readonly IReadOnlyActorRegistry _registry;
 
@@ -31,9 +33,11 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         : base("learning-followed", Journals.Default)
     {
         _registry = registry;
-        Recover<TaskTypeRemembered>(e => _followed.Add(e.TaskType));
+        Recover<TaskTypeRemembered>(e => (e.IsPrivate ? _private : _followed).Add(e.TaskType));
         Recover<RecoveryCompleted>(_ => StartAll());
         Command<FollowMessages.AddFollowed>(OnAddFollowed);
+        Command<FollowMessages.AddPrivate>(OnAddPrivate);
+        Command<TrajectoryCommands.ListTaskTypes>(_ => Sender.Tell(new TrustedTaskTypes([.. _followed.Union(_private)])));
         Command<FollowMessages.GetFollowStatus>(ask => Sender.Tell(new FollowMessages.FollowStatus(ask.TaskType, _followed.Contains(ask.TaskType))));
         Command<FollowMessages.PeerJoined>(joined =>
         {
@@ -75,6 +79,15 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
                 _followed.Add(e.TaskType);
                 Sender.Tell(new FollowMessages.FollowedAdded(e.TaskType));
             });
+        }
+    }
+
+    // A task type beyond the limit still works. It is only missing from the list.
+    private void OnAddPrivate(FollowMessages.AddPrivate command)
+    {
+        if (_private.Count < MaxTaskTypes && !_private.Contains(command.TaskType) && !_followed.Contains(command.TaskType))
+        {
+            PersistFor(ActorRefs.Nobody, new TaskTypeRemembered { TaskType = command.TaskType, IsPrivate = true }, e => _private.Add(e.TaskType));
         }
     }
 

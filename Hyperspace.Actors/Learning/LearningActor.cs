@@ -1,8 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Libp2p;
 
@@ -24,24 +27,53 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private readonly ISwitch _network;
     private readonly ITrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly LearningAccess _access;
+    private readonly CircleRecordImporter _importer;
     private IDisposable? _peerSubscription;
+    private IDisposable? _circleSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, ISwitch network, ITrajectoryStore store)
+    public LearningActor(IActorRef taskTypes, IActorRef followed, ISwitch network, ITrajectoryStore store, LearningAccess access)
     {
         _followed = followed;
         _network = network;
         _store = store;
+        _access = access;
+        _importer = new CircleRecordImporter(network.LocalPeer, store, taskTypes, followed);
         Receive<ITaskTypeMessage>(message =>
         {
-            if (TrajectoryRules.IsTaskType(message.TaskType))
-            {
-                taskTypes.Forward(message);
-            }
-            else
+            if (!TrajectoryRules.IsTaskType(message.TaskType))
             {
                 Sender.Tell(TrajectoryRules.InvalidTaskType());
             }
+            else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)
+            {
+                // The run can belong to another task type, so its audience is looked up here.
+                store
+                    .FindAudienceAsync(runId)
+                    .PipeTo(
+                        Self,
+                        Sender,
+                        source => new LessonsChecked(lessons, access.GetLessonAudience(lessons, source)),
+                        e => new LessonsChecked(lessons, new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run, so nothing was shared: {e.Message}"))
+                    );
+            }
+            else
+            {
+                taskTypes.Forward(message);
+            }
         });
+        Receive<LessonsChecked>(result =>
+        {
+            if (result.Audience.IsRefused)
+            {
+                Sender.Tell(result.Audience.Refusal);
+            }
+            else
+            {
+                taskTypes.Forward(result.Lessons with { Audience = result.Audience.Value });
+            }
+        });
+        Receive<TrajectoryCommands.ListTaskTypes>(_followed.Forward);
         Receive<IFollowMessage>(_followed.Tell);
         Receive<HealthProbe>(_followed.Forward);
         Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));
@@ -69,9 +101,16 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
         Timers.StartSingleTimer(nameof(FindUnfinishedTaskTypes), FindUnfinishedTaskTypes.Instance, StartDelay);
         _peerSubscription = _network.Observe(new PeerObserver(_followed));
+        _circleSubscription = _access.Circles.Subscribe("learning", CircleRecordImporter.Types, _importer.ImportAsync);
     }
 
-    protected override void PostStop() => _peerSubscription?.Dispose();
+    protected override void PostStop()
+    {
+        _peerSubscription?.Dispose();
+        _circleSubscription?.Dispose();
+    }
+
+    private sealed record LessonsChecked(TrajectoryCommands.Reflect Lessons, Reply<Audience> Audience);
 
     private sealed record UnfinishedTaskTypesFound(IReadOnlyList<string> TaskTypes);
 

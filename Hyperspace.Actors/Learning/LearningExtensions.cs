@@ -1,6 +1,8 @@
 using Akka.Actor;
+using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -26,7 +28,8 @@ public static class LearningExtensions
     /// <summary>
     /// Registers <see cref="ActorKeys.Learning"/> and the handlers for <c>trajectories.sync</c> and <c>trajectories.body</c>. Call this method after the actor
     /// system is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/> and <see cref="ISwitch"/>. The caller must also register
+    /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/>, <see cref="ISwitch"/>, <see cref="IPeerDirectory"/>,
+    /// <see cref="ICircleRecords"/> and <see cref="PublicTools"/>. The caller must also register
     /// <see cref="TrajectoryTopicValidator"/> for the gossip topics that start with <see cref="Topics.TrajectoriesPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
@@ -42,13 +45,16 @@ public static class LearningExtensions
                     var options = resolver.GetService<PeerOptions>();
                     var identity = resolver.GetService<PeerIdentity>();
                     var trust = resolver.GetService<ITrust>();
+                    var access = CreateAccess(resolver);
                     store = new TrajectoryStore(
                         options.DataDirectory,
                         identity.PeerId.ToString(),
                         options.Learning.Experience,
                         resolver.GetService<ILoggerFactory>().CreateLogger("learning"),
-                        trust is null ? null : author => trust.GetWeight(author) > 0,
-                        ExperienceFile.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(TrajectoryStore)))
+                        access.Directory.IsTrusted,
+                        ExperienceFile.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(TrajectoryStore))),
+                        // Until the directory is loaded, it reports trusted peers as strangers.
+                        author => access.Directory.Version > 0 && !access.Directory.IsTrusted(author)
                     );
                     system.CloseAfterTermination(() => store.DisposeAsync().AsTask().GetAwaiter().GetResult());
                     var rpc = resolver.GetService<IRpc>();
@@ -64,7 +70,8 @@ public static class LearningExtensions
                         store,
                         bodies,
                         options.Learning.SyncInterval,
-                        Random.Shared
+                        Random.Shared,
+                        access
                     );
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var services = new LearningServices(
@@ -94,13 +101,22 @@ public static class LearningExtensions
                     var taskTypes = registry.Get<TaskTypes>();
                     var followed = registry.Get<FollowedTaskTypes>();
                     var network = resolver.GetService<ISwitch>();
+                    var access = CreateAccess(resolver);
                     registry.Register<ActorKeys.Learning>(
-                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, network, store!)), "learning")
+                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, network, store!, access)), "learning")
                     );
                     resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesSync, TaskTypeSync.CreateService(taskTypes, followed).Serve);
                 }
             );
     }
+
+    private static LearningAccess CreateAccess(IDependencyResolver resolver) =>
+        new(
+            resolver.GetService<IPeerDirectory>(),
+            resolver.GetService<ICircleRecords>(),
+            resolver.GetService<PublicTools>(),
+            resolver.GetService<PeerOptions>().Share
+        );
 
     private static IRunReflector CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system)
     {

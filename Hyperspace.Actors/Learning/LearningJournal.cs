@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Contracts.Wire;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning;
 
@@ -25,12 +25,37 @@ internal static class LearningJournal
     /// is because the record may be old, or the local clock may have changed.
     /// </summary>
     /// <exception cref="InvalidDataException">The envelope fails verification, which means that the journal is corrupt.</exception>
-    public static SignedEnvelope OpenEnvelope(ByteString stored)
+    public static SignedEnvelope OpenEnvelope(ByteString stored, bool isShared)
     {
-        var signedAt = DateTimeOffset.FromUnixTimeMilliseconds((long)Envelope.Parser.ParseFrom(stored).WallMs);
-        return SignedEnvelope.Open(stored.Memory, signedAt, out var reason)
+        var envelope = SignedEnvelope.OpenAnyAudience(stored.Memory, null, out var reason)
             ?? throw new InvalidDataException(
                 $"The journal contains a signed record that fails verification ({reason}). Restore the data directory from a backup."
             );
+
+        // Records from before audiences existed were signed as public, but their authors never chose that.
+        return isShared ? envelope : envelope with { Audience = Audience.Private };
     }
+
+    /// <summary>Parses the signed record of an event.</summary>
+    public static SignedEnvelope OpenEnvelope(EnvelopeKept stored) => OpenEnvelope(stored.Envelope, stored.IsShared);
+
+    /// <summary>Parses the signed records of a snapshot.</summary>
+    public static IEnumerable<SignedEnvelope> OpenEnvelopes(IEnumerable<ByteString> local, IEnumerable<ByteString> shared) =>
+        local.Select(stored => OpenEnvelope(stored, isShared: false)).Concat(shared.Select(stored => OpenEnvelope(stored, isShared: true)));
+
+    /// <summary>Creates the event that stores a signed record.</summary>
+    public static EnvelopeKept ToEvent(SignedEnvelope envelope, ByteString? reflected = null) =>
+        new()
+        {
+            Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes),
+            Reflected = reflected ?? ByteString.Empty,
+            IsShared = !envelope.Audience.IsPrivate,
+        };
+
+    /// <summary>Returns the shared or the private records for a snapshot, ordered by ID.</summary>
+    public static IEnumerable<ByteString> ToSnapshot(IEnumerable<SignedEnvelope> envelopes, bool isShared) =>
+        envelopes
+            .Where(envelope => envelope.Audience.IsPrivate != isShared)
+            .OrderBy(envelope => envelope.Id, StringComparer.Ordinal)
+            .Select(envelope => UnsafeByteOperations.UnsafeWrap(envelope.Bytes));
 }

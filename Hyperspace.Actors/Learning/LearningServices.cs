@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Learning;
 /// <param name="Reflector">The reflector that derives bullets from the set of stored runs.</param>
 /// <param name="RunReflector">The reflector for this peer's individual runs.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
-/// <param name="Trust">The source of author weights, or null to weight all authors equally.</param>
+/// <param name="Trust">The source of the weights that rank strangers' lessons, or null to weight all strangers equally.</param>
 internal sealed record LearningServices(
     TrajectoryServices Trajectories,
     LearningOptions Options,

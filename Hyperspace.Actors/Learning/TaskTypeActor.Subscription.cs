@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
@@ -32,7 +33,17 @@ internal sealed partial class TaskTypeActor
     private void RegisterFollowHandlers()
     {
         Receive<TrajectoryCommands.Follow>(_ => OnFollow());
-        Receive<TrajectoryMessages.FollowRequested>(_ => Follow());
+        Receive<TrajectoryMessages.TaskTypeUsed>(used =>
+        {
+            if (used.IsPublic)
+            {
+                Follow();
+            }
+            else
+            {
+                FollowedTaskTypesRegion.Tell(new FollowMessages.AddPrivate(_taskType));
+            }
+        });
         Receive<FollowMessages.FollowedAdded>(_ => StartFollowing());
         Receive<FollowMessages.FollowStatus>(status =>
         {
@@ -83,14 +94,7 @@ internal sealed partial class TaskTypeActor
     private void RegisterGossipHandlers()
     {
         Receive<GossipReceived>(OnGossip);
-        Receive<TrajectoryMessages.Publish>(publish =>
-        {
-            _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Publish(_topic, publish.Envelope.Bytes.ToArray()));
-            if (publish.Envelope.Type == EnvelopeTypes.Trajectory)
-            {
-                _exchange.Tell(new TrajectoryMessages.LocalRunStored());
-            }
-        });
+        Receive<TrajectoryMessages.Publish>(OnPublish);
         Receive<GossipPublished>(_ => { });
         Receive<GossipSubscribed>(_ => { });
         Receive<Refusal>(refusal =>
@@ -100,6 +104,23 @@ internal sealed partial class TaskTypeActor
                 refusal.Message
             )
         );
+    }
+
+    private void OnPublish(TrajectoryMessages.Publish publish)
+    {
+        var envelope = publish.Envelope;
+        if (envelope.Audience.CircleId is not null)
+        {
+            _ = _services.Trajectories.Access.Circles.PublishAsync(envelope);
+        }
+        else if (envelope.Audience.IsPublic)
+        {
+            _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Publish(Topics.Trajectories(publish.TaskType ?? _taskType), envelope.Bytes.ToArray()));
+            if (envelope.Type == EnvelopeTypes.Trajectory)
+            {
+                _exchange.Tell(new TrajectoryMessages.LocalRunStored());
+            }
+        }
     }
 
     private void OnGossip(GossipReceived message)
@@ -168,8 +189,13 @@ internal sealed partial class TaskTypeActor
 
     private void OnGetContext(TrajectoryCommands.GetContext request)
     {
-        Follow();
-        if (_isCaughtUp || _pendingContextRequests.Count >= MaxPendingRequests)
+        var mayFollow = request.IsTaskTypePublic || _services.Trajectories.Access.Share == ShareMode.Public;
+        if (mayFollow)
+        {
+            Follow();
+        }
+
+        if (_isCaughtUp || !(mayFollow || _isFollowing) || _pendingContextRequests.Count >= MaxPendingRequests)
         {
             ForwardTo(_children!.Contexts, request);
             return;

@@ -114,6 +114,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         Receive<TrajectoryCommands.Reflect>(reflect => ForwardTo(_children!.Playbook, reflect));
         Receive<TrajectoryCommands.GetPlaybook>(get => ForwardTo(_children!.Playbook, get));
         Receive<TrajectoryCommands.GetContext>(OnGetContext);
+        Receive<TrajectoryCommands.Retract>(retract => ForwardTo(TrajectoryRules.IsTrajectoryId(retract.Id) ? _children!.Runs : _children!.Playbook, retract));
+        Receive<TaskTypeMessages.CircleRecordsReceived>(received => Ingest(new TrajectoryMessages.ReceivedEnvelopes(received.Envelopes, Sender)));
     }
 
     /// <summary>
@@ -127,6 +129,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
                 (object?)
                     TrajectoryMapper.Preview(
                         preview.Run,
+                        _services.Trajectories.Access,
                         _services.Trajectories.Identity.PeerId.ToString(),
                         _services.Trajectories.Time.GetUtcNow(),
                         out var refusal
@@ -134,6 +137,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
                     ?? refusal!
             )
         );
+        Receive<TaskTypeMessages.CircleRunsStored>(stored => _exchange.Tell(new TrajectoryMessages.RunsStored(stored.Runs)));
         Receive<TrajectoryCommands.Get>(_exchange.Forward);
         Receive<TaskTypeMessages.HandleSyncRequest>(compare => _exchange.Forward(new TrajectoryMessages.HandleSyncRequest(compare.Request)));
         Receive<TrajectoryMessages.WorkingSetChanged>(OnExperienceChanged);
@@ -206,7 +210,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         if (_playbookEnvelopes is not null && _contextEnvelopes is not null)
         {
             IReadOnlyList<SignedEnvelope> all = [.. _playbookEnvelopes, .. _contextEnvelopes];
-            _exchange.Tell(new TrajectoryMessages.SharedEnvelopesChanged(all));
+            _exchange.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. all.Where(envelope => envelope.Audience.IsPublic)]));
             _sharedBytes = EnvelopeMemoryFactor * all.Sum(envelope => (long)envelope.Bytes.Length);
             ReportMemory(used: false);
         }

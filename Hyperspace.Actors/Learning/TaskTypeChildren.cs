@@ -17,7 +17,7 @@ internal sealed class TaskTypeChildren
     /// <summary>Starts and watches the child actors of a task type. Their parent is the actor that owns <paramref name="context"/>.</summary>
     public TaskTypeChildren(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
     {
-        Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, services.Trust, registry)), "runs"));
+        Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, registry)), "runs"));
         Reflector = context.Watch(context.ActorOf(ActorProps.Create(() => new ReflectorActor(services.RunReflector)), "reflector"));
         var (runs, reflector) = (Runs, Reflector);
         Playbook = context.Watch(context.ActorOf(ActorProps.Create(() => new PlaybookCuratorActor(taskType, services, reflector)), "playbook"));

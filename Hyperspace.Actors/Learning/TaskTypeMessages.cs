@@ -18,6 +18,12 @@ internal static class TaskTypeMessages
     /// <summary>A message that tells a task type's actor to finish processing the runs that were recorded before a crash.</summary>
     public sealed record ResumeRuns(string TaskType) : ITaskTypeMessage;
 
+    /// <summary>Reports that runs from a circle were written to the store.</summary>
+    public sealed record CircleRunsStored(string TaskType, IReadOnlyList<StoredTrajectory> Runs) : ITaskTypeMessage;
+
+    /// <summary>Delivers a circle's records of one type other than runs. The reply is <see cref="TrajectoryMessages.Ingested"/> or a refusal.</summary>
+    public sealed record CircleRecordsReceived(string TaskType, IReadOnlyList<SignedEnvelope> Envelopes) : ITaskTypeMessage;
+
     /// <summary>Requests a sync with a newly connected peer.</summary>
     public sealed record SyncWith(string TaskType, PeerId Peer) : ITaskTypeMessage;
 
@@ -60,6 +66,9 @@ internal static class FollowMessages
     /// <see cref="Refused"/>.
     /// </summary>
     public sealed record AddFollowed(string TaskType) : IFollowMessage;
+
+    /// <summary>A message that lists a task type locally without subscribing to it, so that strangers do not learn its name. There is no reply.</summary>
+    public sealed record AddPrivate(string TaskType) : IFollowMessage;
 
     /// <summary>A message that asks whether this peer follows (subscribes to) a task type. The reply is <see cref="FollowStatus"/>.</summary>
     public sealed record GetFollowStatus(string TaskType) : IFollowMessage;

@@ -56,14 +56,23 @@ internal static class RecordSummaries
 
     private static Summary DescribeRun(Trajectory run, string id)
     {
+        if (!run.Retracts.IsEmpty)
+        {
+            return Summary.FromNames(SharedKinds.Retraction, $"Retracted run of {run.TaskType}", Convert.ToHexStringLower(run.Retracts.Span));
+        }
+
         var steps = string.Join(", ", run.Steps.Select(step => step.Name[(step.Name.LastIndexOf('/') + 1)..]));
         var text = string.Create(CultureInfo.InvariantCulture, $"{run.TaskType}, reward {run.Reward:0.##}: {run.Input} [{steps}] {run.Output}");
-        return Summary.FromContent(SharedKinds.Run, text, id);
+        return run.IsOutline ? Summary.FromNames(SharedKinds.Outline, text, id) : Summary.FromContent(SharedKinds.Run, text, id);
     }
 
     private static List<Summary> DescribeLessons(PlaybookDelta delta) =>
         [
-            .. delta.Bullets.Select(bullet => Summary.FromContent(SharedKinds.Lesson, $"{delta.TaskType}: {bullet.Text}")),
+            .. delta.Bullets.Select(bullet =>
+                bullet.RetractedId.Length > 0
+                    ? Summary.FromNames(SharedKinds.Retraction, $"Retracted lesson of {delta.TaskType}", bullet.RetractedId)
+                    : Summary.FromContent(bullet.IsVote ? SharedKinds.Vote : SharedKinds.Lesson, $"{delta.TaskType}: {bullet.Text}")
+            ),
             .. delta.Tombstones.Select(tombstone => Summary.FromNames(SharedKinds.Retraction, $"Pruned lesson of {delta.TaskType}", tombstone.BulletId)),
         ];
 

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
@@ -55,10 +56,15 @@ internal sealed class LearnPeer : IAsyncDisposable
 
     private ISwitch Switch => _host.Services.GetRequiredService<ISwitch>();
 
-    /// <summary>Starts a peer with a new data directory.</summary>
+    /// <summary>Starts a peer with a new data directory. It shares whole runs, because the benchmark measures an open network.</summary>
     public static async Task<LearnPeer> StartAsync(IReadOnlyList<Multiaddr> bootstrap, CancellationToken cancellationToken)
     {
-        var options = new PeerOptions { DataDirectory = Directory.CreateTempSubdirectory("hyperspace-learn-").FullName, Bootstrap = bootstrap };
+        var options = new PeerOptions
+        {
+            DataDirectory = Directory.CreateTempSubdirectory("hyperspace-learn-").FullName,
+            Bootstrap = bootstrap,
+            Share = ShareMode.Public,
+        };
         return new LearnPeer(options, await StartHostAsync(options, cancellationToken));
     }
 
@@ -150,7 +156,13 @@ internal sealed class LearnPeer : IAsyncDisposable
 
     /// <summary>Reports an outcome to the matrix without recording a trajectory.</summary>
     public void Observe(string query, string toolId, bool ok) =>
-        GetActor<ActorKeys.Matrix>().Tell(new MatrixCommands.Observe(Guid.NewGuid().ToString("n"), query, [new CapabilityOutcome(toolId, ok)]));
+        GetActor<ActorKeys.Matrix>()
+            .Tell(
+                new MatrixCommands.Observe(Guid.NewGuid().ToString("n"), query, [new CapabilityOutcome(toolId, ok)])
+                {
+                    Sharing = new OutcomeSharing(Audience.Public, PublishesCounts: true),
+                }
+            );
 
     public async Task<TResponse> AskAsync<TKey, TResponse>(object message, CancellationToken cancellationToken)
     {

@@ -88,8 +88,12 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             {
                 DataDirectory = directory,
 
-                // Disable the per-author rate limit, because the benchmark measures ingestion.
-                Learning = new LearningOptions { MaxRecordsPerAuthorPerMinute = int.MaxValue },
+                // Disable the per-author rate limit and the strangers' quota, because the benchmark measures ingestion.
+                Learning = new LearningOptions
+                {
+                    MaxRecordsPerAuthorPerMinute = int.MaxValue,
+                    Experience = new ExperienceLimits { MaxStrangerBytes = long.MaxValue },
+                },
             }
         );
         var host = builder.Build();

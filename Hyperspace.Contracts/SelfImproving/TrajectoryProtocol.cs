@@ -54,14 +54,20 @@ public sealed record TrajectoryView(
 
     /// <summary>The size of the complete run in bytes if its author published a truncated version, or 0 if the run was published in full.</summary>
     public long BodyBytes { get; init; }
+
+    /// <summary>The peers that may receive the run.</summary>
+    public Audience Audience { get; init; } = Audience.Private;
+
+    /// <summary>Whether the record is only the outline of a run, without any text.</summary>
+    public bool IsOutline { get; init; }
 }
 
 /// <summary>Commands for recorded runs (trajectories) and playbooks.</summary>
 public static class TrajectoryCommands
 {
     /// <summary>
-    /// Signs, persists and gossips a run, and subscribes this peer to the run's task type. Replies with <see cref="TrajectoryRecorded"/> or a
-    /// <see cref="Refusal"/>.
+    /// Signs and persists a run, sends it to its audience and publishes its outline. If the task type is public, also subscribes this peer to it. Replies with
+    /// <see cref="TrajectoryRecorded"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Record(string TaskType, string? Input, IReadOnlyList<TrajectoryStepView> Steps, string? Output, double Reward, string? SessionId)
         : ITaskTypeMessage
@@ -123,19 +129,43 @@ public static class TrajectoryCommands
     /// <param name="Execution">The run, as a trajectory ID or as free-form JSON or text.</param>
     /// <param name="Success">Whether the run succeeded.</param>
     /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
-    public sealed record Reflect(string TaskType, string? Execution, bool Success, IReadOnlyList<string> Insights) : ITaskTypeMessage;
+    public sealed record Reflect(string TaskType, string? Execution, bool Success, IReadOnlyList<string> Insights) : ITaskTypeMessage
+    {
+        /// <summary>The audience that the user asked for. If null, the audience of a private or circle run is used, and otherwise the default audience.</summary>
+        public Audience? Audience { get; init; }
+
+        /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
+        public string? Folder { get; init; }
+
+        /// <summary>Whether to return the lessons and their audience without storing or sending them.</summary>
+        public bool IsPreview { get; init; }
+    }
+
+    /// <summary>Retracts one of this peer's runs or lessons. Replies with <see cref="Retracted"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="TaskType">The task type of the run or lesson.</param>
+    /// <param name="Id">A trajectory ID or a bullet ID.</param>
+    public sealed record Retract(string TaskType, string Id) : ITaskTypeMessage;
+
+    /// <summary>Lists the task types that this peer or its circles use. Replies with <see cref="TrustedTaskTypes"/>.</summary>
+    public sealed record ListTaskTypes;
 
     /// <summary>Gets the playbook of a task type. Replies with <see cref="PlaybookView"/>.</summary>
     public sealed record GetPlaybook(string TaskType) : ITaskTypeMessage;
 
     /// <summary>
-    /// Gets the playbook entries and example runs that an agent should see before its next run. Also subscribes this peer to the task type. Replies with
+    /// Gets the trusted playbook entries and example runs that an agent should see before its next run. Replies with
     /// <see cref="LearningContext"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record GetContext(string TaskType, string? Input, int Limit) : ITaskTypeMessage
     {
         /// <summary>The maximum size of the context's text in tokens (o200k encoding), or null for no limit.</summary>
         public int? TokenBudget { get; init; }
+
+        /// <summary>Whether to also return strangers' lessons, in <see cref="LearningContext.PublicBullets"/>.</summary>
+        public bool IncludesPublic { get; init; }
+
+        /// <summary>Whether to subscribe to the task type, which reveals its name to strangers. A peer that shares whole runs publicly always subscribes.</summary>
+        public bool IsTaskTypePublic { get; init; }
 
         /// <summary>
         /// The ID of the session in which the agent will do the run. When a run is later recorded with this session ID, its outcome is used to rate the
@@ -146,7 +176,16 @@ public static class TrajectoryCommands
 }
 
 /// <summary>Confirms that a run was signed and persisted, and is being published.</summary>
-public sealed record TrajectoryRecorded(string TrajectoryId);
+/// <param name="TrajectoryId">The run's ID.</param>
+/// <param name="Audience">The peers that receive the whole run.</param>
+/// <param name="HasOutline">Whether the public receives the run's outline.</param>
+public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, bool HasOutline);
+
+/// <summary>Confirms that a run or lesson was retracted from the given audiences.</summary>
+public sealed record Retracted(IReadOnlyList<Audience> Audiences);
+
+/// <summary>The names of the task types that this peer or its circles use. No stranger chose these names.</summary>
+public sealed record TrustedTaskTypes(IReadOnlyList<string> Names);
 
 /// <summary>A redaction that is applied to a run before it leaves this peer.</summary>
 /// <param name="Field">The path of the redacted field, such as <c>steps[0].input</c>.</param>
@@ -159,7 +198,11 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="Replacements">The redactions that were applied.</param>
 /// <param name="Bytes">The size of the run in bytes, excluding its envelope.</param>
 /// <param name="BodyByHash">Whether the run's text is omitted from the gossiped record and fetched separately by hash.</param>
-public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replacement> Replacements, int Bytes, bool BodyByHash);
+public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replacement> Replacements, int Bytes, bool BodyByHash)
+{
+    /// <summary>The outline that the public would receive, or null if none would be published.</summary>
+    public TrajectoryView? Outline { get; init; }
+}
 
 /// <summary>A task input (goal) that the agent should practice.</summary>
 /// <param name="Goal">The hash that identifies the goal. Runs with the same input have the same hash.</param>
@@ -209,13 +252,23 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// the clock of the peer that signed that record.
     /// </summary>
     public DateTimeOffset? LearntAt { get; init; }
+
+    /// <summary>The ID of the peer that wrote the bullet, or that recorded the earliest run that supports it.</summary>
+    public string Author { get; init; } = "";
+
+    /// <summary>The audience of the bullet. A bullet that was derived from runs with different audiences is private.</summary>
+    public Audience Audience { get; init; } = Audience.Private;
 }
 
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
-public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets);
+public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience);
 
-/// <summary>The playbook of a task type, with the best entries first.</summary>
-public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets);
+/// <summary>The playbook of a task type, with the best entries first. It contains only own, circle and trusted text.</summary>
+public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets)
+{
+    /// <summary>The lessons of strangers, best first. Their text is untrusted.</summary>
+    public IReadOnlyList<BulletView> PublicBullets { get; init; } = [];
+}
 
 /// <summary>The playbook entries and example runs that an agent should see before its next run.</summary>
 public sealed record LearningContext(string TaskType, IReadOnlyList<BulletView> Bullets, IReadOnlyList<TrajectoryView> Exemplars)
@@ -225,4 +278,10 @@ public sealed record LearningContext(string TaskType, IReadOnlyList<BulletView> 
 
     /// <summary>The size of the playbook entries and example runs, in tokens (o200k encoding).</summary>
     public int Tokens { get; init; }
+
+    /// <summary>The number of strangers' lessons that this peer has for the task type.</summary>
+    public int PublicCount { get; init; }
+
+    /// <summary>The best lessons of strangers, if they were requested. Their text is untrusted.</summary>
+    public IReadOnlyList<BulletView> PublicBullets { get; init; } = [];
 }

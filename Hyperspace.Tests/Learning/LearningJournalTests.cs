@@ -103,7 +103,7 @@ public class LearningJournalTests
     public void Credits_in_a_stored_envelope_are_read_as_signed()
     {
         var kept = (EnvelopeKept)LearningJournal.Format.FromBytes("envelope-kept:1", Convert.FromHexString(Frozen["envelope-kept:1"].Hex));
-        var record = Assert.Single(ExemplarCreditRecord.Read(LearningJournal.OpenEnvelope(kept.Envelope), Runs.TaskType, out _)!);
+        var record = Assert.Single(ExemplarCreditRecord.Read(LearningJournal.OpenEnvelope(kept), Runs.TaskType, out _)!);
         Assert.Equal(
             (Convert.ToHexStringLower(Exemplar.Span), Runs.Author(1).PeerId.ToString(), 5UL, 4UL),
             (record.TrajectoryId, record.Author, record.Retrieved, record.Succeeded)
@@ -118,7 +118,7 @@ public class LearningJournalTests
         var delta = Delta();
         Assert.Equal(hex, Convert.ToHexStringLower(Runs.Seal(1, EnvelopeTypes.PlaybookDelta, delta).Bytes.Span));
 
-        var read = PlaybookRecords.Read(LearningJournal.OpenEnvelope(ByteString.CopyFrom(Convert.FromHexString(hex))), Runs.TaskType, out _)!;
+        var read = PlaybookRecords.Read(LearningJournal.OpenEnvelope(ByteString.CopyFrom(Convert.FromHexString(hex)), isShared: false), Runs.TaskType, out _)!;
         var (bullet, tombstone) = (Assert.Single(read.Insights), Assert.Single(read.Tombstones));
         Assert.Equal(delta.Bullets[0], bullet.Count);
         Assert.Equal(delta.Tombstones[0].BulletId, tombstone.BulletId);

@@ -2,16 +2,19 @@ using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
 using Microsoft.Extensions.DependencyInjection;
@@ -33,7 +36,16 @@ internal sealed class LearningPeer : IAsyncDisposable
     {
         Identity = new PeerIdentity(Runs.Author(author), new NoWallet(), new IdentityBinding());
         Network = network.Join(Identity.PeerId);
+        Directory = new FakePeerDirectory(Identity.PeerId.ToString());
     }
+
+    /// <summary>The peer's trust settings. Every other peer is trusted until a test changes that.</summary>
+    public FakePeerDirectory Directory { get; }
+
+    /// <summary>The records that the peer sent to its circles.</summary>
+    public CircleRecorder Circles { get; } = new();
+
+    public LearningAccess Access => new(Directory, Circles, new PublicTools(), Engine.Options.Share);
 
     public PeerIdentity Identity { get; }
 
@@ -47,7 +59,14 @@ internal sealed class LearningPeer : IAsyncDisposable
     /// <param name="network">The network to join, or null for an isolated peer.</param>
     /// <param name="options">The learning options, or null for the defaults.</param>
     /// <param name="withReputation">Whether to also start the reputation actors.</param>
-    public static async Task<LearningPeer> StartAsync(int author, LoopbackNetwork? network = null, LearningOptions? options = null, bool withReputation = false)
+    /// <param name="share">The sharing mode. The default is public, because most tests observe gossip.</param>
+    public static async Task<LearningPeer> StartAsync(
+        int author,
+        LoopbackNetwork? network = null,
+        LearningOptions? options = null,
+        bool withReputation = false,
+        ShareMode share = ShareMode.Public
+    )
     {
         var peer = new LearningPeer(author, network ?? new LoopbackNetwork());
         peer.Engine = await EngineFixture.StartAsync(
@@ -59,11 +78,14 @@ internal sealed class LearningPeer : IAsyncDisposable
             services =>
                 (withReputation ? services.AddTrust() : services)
                     .AddSingleton(peer.Identity)
+                    .AddSingleton<IPeerDirectory>(peer.Directory)
+                    .AddSingleton<ICircleRecords>(peer.Circles)
+                    .AddSingleton<PublicTools>()
                     .AddSingleton(new HybridClock(peer.Time))
                     .AddSingleton<TimeProvider>(peer.Time)
                     .AddSingleton<IRpc>(peer.Network)
                     .AddSingleton<ISwitch>(peer.Network),
-            own => own with { Learning = options ?? own.Learning }
+            own => own with { Learning = options ?? own.Learning, Share = share }
         );
         return peer;
     }
@@ -90,6 +112,21 @@ internal sealed class LearningPeer : IAsyncDisposable
     public void Deliver(string topic, ReadOnlyMemory<byte> data) => _subscribers[topic].Tell(new GossipReceived(topic, "some peer", data.ToArray()));
 
     public ValueTask DisposeAsync() => Engine.DisposeAsync();
+
+    /// <summary>Collects published circle records and delivers none.</summary>
+    public sealed class CircleRecorder : ICircleRecords
+    {
+        public ConcurrentQueue<SignedEnvelope> Published { get; } = new();
+
+        public Task<int> PublishAsync(SignedEnvelope record)
+        {
+            Published.Enqueue(record);
+            return Task.FromResult(1);
+        }
+
+        public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
+            new CancellationTokenSource();
+    }
 
     private sealed class GossipRecorder : ReceiveActor
     {

@@ -104,7 +104,7 @@ public class LocalInsightEvictionTests
 
     private static PlaybookState Merge(PlaybookState state, SignedEnvelope envelope) => state.Merge(envelope, Runs.TaskType, out _);
 
-    private static Playbook Read(PlaybookState state) => Playbook.Build(Runs.TaskType, [], state, AuthorWeights.Uniform(state.Self));
+    private static Playbook Read(PlaybookState state) => Playbook.Build(Runs.TaskType, [], state.Select(), AuthorWeights.Uniform(state.Self));
 
     private static string IdOf(string text) => PlaybookRules.ComputeBulletId(Runs.TaskType, PlaybookSections.Insights, text);
 }

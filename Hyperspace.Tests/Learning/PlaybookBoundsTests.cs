@@ -31,7 +31,7 @@ public class PlaybookBoundsTests
     public void Largest_local_delta_fits_in_an_envelope_and_a_larger_delta_is_rejected()
     {
         var state = PlaybookState.Empty(Runs.Author(1).PeerId.ToString(), PlaybookLimits.Default);
-        var read = Playbook.Build(Runs.TaskType, [], state, AuthorWeights.Uniform(state.Self));
+        var read = Playbook.Build(Runs.TaskType, [], state.Select(), AuthorWeights.Uniform(state.Self));
         var texts = Enumerable
             .Range(0, PlaybookRules.MaxInsights)
             .Select(i => new string('x', PlaybookRules.MaxTextBytes - 2) + i.ToString("x2", CultureInfo.InvariantCulture));

@@ -366,7 +366,7 @@ public class PlaybookMergeTests
     }
 
     private static Playbook Read(PlaybookState state, AuthorWeights? weights = null) =>
-        Playbook.Build(Runs.TaskType, [], state, weights ?? AuthorWeights.Uniform(state.Self));
+        Playbook.Build(Runs.TaskType, [], state.Select(), weights ?? AuthorWeights.Uniform(state.Self));
 
     private static string Serialize(Playbook playbook) => System.Text.Json.JsonSerializer.Serialize(playbook.All);
 

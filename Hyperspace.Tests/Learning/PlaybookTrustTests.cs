@@ -33,7 +33,7 @@ public class PlaybookTrustTests
         {
             Assert.Equal(
                 advice.Text,
-                Playbook.Build(Runs.TaskType, derived, state, weights).Visible.Single(bullet => bullet.Section == ParameterAdvice.Section).Text
+                Playbook.Build(Runs.TaskType, derived, state.Select(), weights).Visible.Single(bullet => bullet.Section == ParameterAdvice.Section).Text
             );
         }
     }
@@ -100,27 +100,6 @@ public class PlaybookTrustTests
         Assert.False(PlaybookRules.IsValidText(text));
         Assert.Equal("Set mode=any.", PlaybookRules.NormalizeSpaces(text));
         Assert.True(PlaybookRules.IsValidText(PlaybookRules.NormalizeSpaces(text)));
-    }
-
-    [Fact]
-    public void Provisionally_trusted_authors_can_hide_a_bullet_but_cannot_cause_a_tombstone()
-    {
-        var provisional = new AuthorWeights(PeerId(Self), author => author == PeerId(Friend) ? 1 : 0.25, author => author == PeerId(Friend) ? 1 : 0);
-        var state = Of(Runs.Delta(2, "Ask for one page.", 0, 10), Runs.Delta(3, "Ask for one page.", 0, 10));
-        Assert.Empty(Read(state, provisional).Visible);
-        Assert.Null(state.Prune(Runs.TaskType, Read(state, provisional)));
-
-        // Their tombstones do not cause pruning either, although they cover another author's helpful evidence.
-        state = Of(
-            Runs.Delta(Friend, "Ask for one page.", 5, 3),
-            Runs.Tombstone(2, "Ask for one page.", Friend, 1_000_000, 0),
-            Runs.Tombstone(3, "Ask for one page.", Friend, 1_000_000, 0)
-        );
-        Assert.Null(state.Prune(Runs.TaskType, Read(state, provisional)));
-
-        // Local evidence does cause pruning.
-        state = Merge(state, Runs.Delta(Self, "Ask for one page.", 0, 9));
-        Assert.NotNull(state.Prune(Runs.TaskType, Read(state, provisional)));
     }
 
     [Fact]
@@ -277,7 +256,7 @@ public class PlaybookTrustTests
         return next;
     }
 
-    private static Playbook Read(PlaybookState state, AuthorWeights? weights = null) => Playbook.Build(Runs.TaskType, [], state, weights ?? Weights);
+    private static Playbook Read(PlaybookState state, AuthorWeights? weights = null) => Playbook.Build(Runs.TaskType, [], state.Select(), weights ?? Weights);
 
     private static string PeerId(int author) => Runs.Author(author).PeerId.ToString();
 }

@@ -44,7 +44,8 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
             _store,
             null!,
             TimeSpan.FromHours(1),
-            new Random(1)
+            new Random(1),
+            null!
         );
         _exchange = _parent.ChildActorOf(
             Props.Create(() =>

@@ -1,11 +1,13 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p.Keys;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
 using Microsoft.Extensions.DependencyInjection;
@@ -21,12 +23,8 @@ public class TrustedRunsTests
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var folder = Directory.CreateTempSubdirectory("hyperspace-trusted-").FullName;
-        var trust = new SingleAuthorTrust(Runs.Author(2).PeerId.ToString());
-        await using (
-            var store = new TrajectoryStore(folder, peer.Identity.PeerId.ToString(), new ExperienceLimits(), NullLogger.Instance, author =>
-                trust.GetWeight(author) > 0
-            )
-        )
+        var directory = new FakePeerDirectory(peer.Identity.PeerId.ToString(), PeerRelation.Stranger);
+        await using (var store = new TrajectoryStore(folder, peer.Identity.PeerId.ToString(), new ExperienceLimits(), NullLogger.Instance, directory.IsTrusted))
         {
             // Use large runs, because their pool is the smallest.
             var text = new string('x', TrajectoryRules.MaxSharedEnvelopeBytes);
@@ -46,13 +44,17 @@ public class TrustedRunsTests
                 store,
                 null!,
                 TimeSpan.FromMinutes(1),
-                new Random(1)
+                new Random(1),
+                peer.Access with
+                {
+                    Directory = directory,
+                }
             );
             var registry = peer.Engine.Services.GetRequiredService<ActorRegistry>();
-            var runs = parent.ChildActorOf(Props.Create(() => new TrajectoryActor(Runs.TaskType, services, trust, registry)));
+            var runs = parent.ChildActorOf(Props.Create(() => new TrajectoryActor(Runs.TaskType, services, registry)));
             Assert.DoesNotContain(proven.Id, Kept());
 
-            trust.GrantTrust();
+            directory.Set(Runs.Author(2).PeerId.ToString(), PeerRelation.Trusted);
             runs.Tell(TrajectoryMessages.CheckTrust.Instance);
             Assert.Contains(proven.Id, Kept());
             parent.Watch(runs);
@@ -64,23 +66,5 @@ public class TrustedRunsTests
         }
 
         Directory.Delete(folder, recursive: true);
-    }
-
-    /// <summary>A trust source that trusts no author at first, and a single author after <see cref="GrantTrust"/> is called.</summary>
-    private sealed class SingleAuthorTrust(string author) : ITrust
-    {
-        private volatile bool _isTrusted;
-
-        public long Version => _isTrusted ? 1 : 0;
-
-        public void GrantTrust() => _isTrusted = true;
-
-        public double GetWeight(string peerId) => _isTrusted && peerId == author ? 1 : 0;
-
-        public double GetEarnedWeight(string peerId) => GetWeight(peerId);
-
-        public double GetWitnessWeight(string peerId) => GetWeight(peerId);
-
-        public double GetReputation(string peerId) => 0.5;
     }
 }

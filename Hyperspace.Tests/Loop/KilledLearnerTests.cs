@@ -86,7 +86,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
 
     private async Task StartAsync() =>
         _victim = await ChildPeer.StartAsync(
-            new ChildPeerOptions("victim", Data, Bootstrap: _neighbour.Listen, Listen: $"/ip4/127.0.0.1/tcp/{_port}"),
+            new ChildPeerOptions("victim", Data, Bootstrap: _neighbour.Listen, Listen: $"/ip4/127.0.0.1/tcp/{_port}", Arguments: ["--share", "public"]),
             CancellationToken.None
         );
 

@@ -103,7 +103,11 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 
     private async Task StartAsync() =>
         _peer = await ChildPeer.StartAsync(
-            new ChildPeerOptions("reflecting", Path.Combine(_directory.FullName, "peer"), Arguments: ["--reflector", $"ollama={_model.Url},model=slow"]),
+            new ChildPeerOptions(
+                "reflecting",
+                Path.Combine(_directory.FullName, "peer"),
+                Arguments: ["--share", "public", "--reflector", $"ollama={_model.Url},model=slow"]
+            ),
             CancellationToken.None
         );
 

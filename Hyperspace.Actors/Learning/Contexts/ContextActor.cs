@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Persistence;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Journal;
@@ -18,7 +19,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// Issues the contexts of one task type. A context is the set of playbook lessons (bullets) and example runs (exemplars) that an agent is given before it
 /// attempts a task. This actor is a persistent child of <see cref="TaskTypeActor"/>. It records each context, so that the agent's success or failure can later
 /// be attributed to those lessons and examples. The playbook stores the success counts for lessons. This actor stores the success counts for examples, signs
-/// them and publishes them by gossip.
+/// them and sends them to the audience of each example.
 /// </summary>
 internal sealed class ContextActor : JournaledActor, IWithTimers
 {
@@ -53,7 +54,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         Recover<ContextHanded>(e => _state = _state.Apply(e));
         Recover<RunEnded>(e => _state = _state.Apply(e));
         Recover<ExemplarsCounted>(e => _state = _state.Apply(e));
-        Recover<EnvelopeKept>(e => _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope)));
+        Recover<EnvelopeKept>(e => _state = _state.Add(LearningJournal.OpenEnvelope(e)));
         Recover<SnapshotOffer>(offer => _state = ContextState.FromSnapshot((ContextSnapshot)offer.Snapshot, taskType, _self));
         Recover<RecoveryCompleted>(_ =>
         {
@@ -71,7 +72,9 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         });
         Command<PlaybookFetched>(OnPlaybookFetched);
         Command<TrajectoryCommands.Record>(OnRecord);
-        Command<TrajectoryCommands.Curriculum>(ask => Sender.Tell(new CurriculumView(taskType, Curriculum.SelectGoals(_rankedRuns, GetWeight, ask.Limit))));
+        Command<TrajectoryCommands.Curriculum>(ask =>
+            Sender.Tell(new CurriculumView(taskType, Curriculum.SelectGoals(Access.SelectTrusted(_rankedRuns), _ => 1, ask.Limit)))
+        );
         Command<TrajectoryMessages.LocalRunRecorded>(OnLocalRunRecorded);
         Command<TrajectoryMessages.LocalRunReflected>(reflected =>
         {
@@ -89,6 +92,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private LearningAccess Access => _services.Trajectories.Access;
 
     protected override bool RetainsEvents => false;
 
@@ -115,8 +120,6 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         }
     }
 
-    private double GetWeight(string author) => author == _self ? 1 : _services.Trust?.GetWeight(author) ?? 1;
-
     private void OnPlaybookFetched(PlaybookFetched fetched)
     {
         _pendingPlaybookRequests--;
@@ -135,8 +138,16 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         var (request, versions) = (fetched.Request, _state.Versions);
         var stable = versions.UsesStable(_state.IssuedCount);
         var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, Playbook.MaxBullets);
-        var exemplars = ExemplarRanker.Rank(_rankedRuns, request.Input, CreateScorer(), run => versions.Allows(run.Id, stable));
+        var exemplars = RankExemplars(_rankedRuns, request.Input, run => versions.Allows(run.Id, stable));
         var fitted = ContextTokenBudget.Fit(fetched.Playbook.Bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);
+        var strangers = fetched.Playbook.PublicBullets;
+        var untrusted = ContextTokenBudget.Fit(
+            request.IncludesPublic ? strangers : [],
+            [],
+            maxBullets,
+            request.TokenBudget - fitted.Tokens,
+            TokenCounter.Count
+        );
         var views = TrajectoryMapper.ToViews(fitted.Exemplars);
         var now = _services.Trajectories.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var issued = new ContextHanded
@@ -153,11 +164,31 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         {
             _state = _state.Apply(e);
             SaveSnapshotIfDue();
-            Sender.Tell(new LearningContext(_state.TaskType, fitted.Bullets, views) { ContextId = e.ContextId, Tokens = fitted.Tokens });
+            Sender.Tell(
+                new LearningContext(_state.TaskType, fitted.Bullets, views)
+                {
+                    ContextId = e.ContextId,
+                    Tokens = fitted.Tokens + untrusted.Tokens,
+                    PublicCount = strangers.Count,
+                    PublicBullets = untrusted.Bullets,
+                }
+            );
         });
     }
 
-    private ExemplarScorer CreateScorer() => new(_self, _state.Credits, GetWeight, _state.Counters);
+    private IReadOnlyList<Exemplar> RankExemplars(IReadOnlyList<StoredTrajectory> runs, string? input, Func<StoredTrajectory, bool> isAllowed)
+    {
+        // A former member's circle runs stay trusted.
+        var trusted = Access.SelectTrusted(runs);
+        var authors = trusted.Select(run => run.Author).ToHashSet(StringComparer.Ordinal);
+        var scorer = new ExemplarScorer(
+            _self,
+            _state.Credits,
+            author => authors.Contains(author) || Access.Directory.IsTrusted(author) ? 1 : 0,
+            _state.Counters
+        );
+        return ExemplarRanker.Rank(trusted, input, scorer, isAllowed);
+    }
 
     private string CreateContextId(long now) =>
         "ctx_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{_self}\n{_state.TaskType}\n{_state.IssuedCount}\n{now}")), 0, 8);
@@ -249,7 +280,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     {
         IReadOnlyList<StoredTrajectory> runs =
             newest is null || _rankedRuns.Any(run => run.Id == newest.Id) ? _rankedRuns : [.. _rankedRuns.Append(newest).Order(StoredTrajectory.BestFirst)];
-        return ExemplarRanker.Rank(runs, null, CreateScorer(), _ => true).Select(exemplar => exemplar.Run.Id);
+        return RankExemplars(runs, null, _ => true).Select(exemplar => exemplar.Run.Id);
     }
 
     private void ScheduleSigning()
@@ -262,13 +293,24 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
     private void OnSignCredits()
     {
+        var audiences = _rankedRuns
+            .DistinctBy(run => run.Id)
+            .ToDictionary(run => run.Id, run => Access.GetFeedbackAudience(run.Audience), StringComparer.Ordinal);
         foreach (var credits in _state.GetUnsignedCredits())
         {
+            var exemplar = Convert.ToHexStringLower(credits.Credits[0].TrajectoryId.Span);
+            if (audiences.GetValueOrDefault(exemplar) is not { IsPrivate: false } audience)
+            {
+                continue;
+            }
+
             var envelope = SignedEnvelope.Seal(
                 _services.Trajectories.Identity.Keys,
                 EnvelopeTypes.ExemplarCredits,
                 credits.ToByteArray(),
-                _services.Trajectories.Clock.Next()
+                _services.Trajectories.Clock.Next(),
+                audience: audience,
+                slot: audience.IsPublic ? "" : "credit/" + exemplar
             );
             PersistEnvelope(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)));
         }
@@ -277,19 +319,21 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     private void OnIngest(TaskTypeMessages.Ingest message)
     {
         var (next, newEvents) = (_state, new List<EnvelopeKept>());
-        foreach (var envelope in message.Envelopes)
+
+        // Strangers' credits would not count, so they are not stored.
+        foreach (var envelope in message.Envelopes.Where(Access.IsTrusted))
         {
             var before = next;
             next = before.Add(envelope);
             if (!ReferenceEquals(next, before))
             {
-                newEvents.Add(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) });
+                newEvents.Add(LearningJournal.ToEvent(envelope));
             }
         }
 
         if (newEvents.Count == 0)
         {
-            message.Acknowledge(_state.Credits.Envelopes);
+            message.Acknowledge(_state.Credits.Envelopes.Where(envelope => !envelope.Audience.IsPrivate));
             return;
         }
 
@@ -298,13 +342,13 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
             newEvents,
             e =>
             {
-                _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope));
+                _state = _state.Add(LearningJournal.OpenEnvelope(e));
                 SaveSnapshotIfDue();
             },
             () =>
             {
                 ReportSharedEnvelopes();
-                message.Acknowledge(_state.Credits.Envelopes);
+                message.Acknowledge(_state.Credits.Envelopes.Where(envelope => !envelope.Audience.IsPrivate));
             }
         );
     }
@@ -317,9 +361,9 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
             return;
         }
 
-        Persist(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) }, e =>
+        Persist(LearningJournal.ToEvent(envelope), e =>
         {
-            _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope));
+            _state = _state.Add(LearningJournal.OpenEnvelope(e));
             SaveSnapshotIfDue();
             ReportSharedEnvelopes();
             onPersisted();

@@ -202,14 +202,13 @@ internal sealed record ContextState
     }
 
     /// <summary>
-    /// Returns this peer's counts of how often each example run led to success. Only counts that changed since they were last signed are included. They are
-    /// split into chunks that each fit into one signed message.
+    /// Returns this peer's counts of how often each example run led to success. Only counts that changed since they were last signed are included. Each
+    /// message holds one example, because examples have different audiences.
     /// </summary>
     public IEnumerable<ExemplarCredits> GetUnsignedCredits() =>
         Counters
             .Where(counter => Credits.FindLocal(counter.Key) is not { } signed || new ExemplarTally(signed.Retrieved, signed.Succeeded) != counter.Value)
-            .Chunk(ExemplarCreditRecord.MaxPerEnvelope)
-            .Select(chunk => ExemplarCreditRecord.ToWire(TaskType, chunk));
+            .Select(counter => ExemplarCreditRecord.ToWire(TaskType, [counter]));
 
     /// <summary>Creates a snapshot of the complete state. Equal states serialize to identical bytes.</summary>
     public ContextSnapshot ToSnapshot() =>
@@ -227,10 +226,8 @@ internal sealed record ContextState
                     Succeeded = counter.Value.Succeeded,
                 }),
             },
-            Envelopes =
-            {
-                Credits.Envelopes.OrderBy(envelope => envelope.Id, StringComparer.Ordinal).Select(envelope => UnsafeByteOperations.UnsafeWrap(envelope.Bytes)),
-            },
+            Envelopes = { LearningJournal.ToSnapshot(Credits.Envelopes, isShared: false) },
+            SharedEnvelopes = { LearningJournal.ToSnapshot(Credits.Envelopes, isShared: true) },
             OwnExemplars = Versions.LocalExemplarCount,
             Version = Versions.Version,
             Stable = { Versions.Stable.Select(ToBytes) },
@@ -265,7 +262,7 @@ internal sealed record ContextState
                 GrowingTally = new SegmentTally(snapshot.GrowingRuns, snapshot.GrowingSuccesses),
             },
         };
-        return snapshot.Envelopes.Aggregate(state, (grown, envelope) => grown.Add(LearningJournal.OpenEnvelope(envelope)));
+        return LearningJournal.OpenEnvelopes(snapshot.Envelopes, snapshot.SharedEnvelopes).Aggregate(state, (grown, envelope) => grown.Add(envelope));
     }
 
     /// <summary>Converts a trajectory id to the binary form used in the journal.</summary>

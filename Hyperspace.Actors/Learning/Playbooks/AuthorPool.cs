@@ -11,6 +11,9 @@ internal interface IBulletRecord
 
     /// <summary>The bullet's id.</summary>
     string BulletId { get; }
+
+    /// <summary>The key under which a pool holds at most one of the author's records.</summary>
+    string Key => BulletId;
 }
 
 /// <summary>
@@ -25,9 +28,9 @@ internal sealed class AuthorPool<T>
     private readonly int _limit;
     private readonly int _maxPerAuthor;
     private readonly IComparer<T> _bestFirst;
-    private readonly ImmutableDictionary<(string Author, string BulletId), T> _records;
+    private readonly ImmutableDictionary<(string Author, string Key), T> _records;
 
-    private AuthorPool(int limit, int maxPerAuthor, IComparer<T> bestFirst, ImmutableDictionary<(string Author, string BulletId), T> records)
+    private AuthorPool(int limit, int maxPerAuthor, IComparer<T> bestFirst, ImmutableDictionary<(string Author, string Key), T> records)
     {
         _limit = limit;
         _maxPerAuthor = maxPerAuthor;
@@ -46,10 +49,10 @@ internal sealed class AuthorPool<T>
     /// <param name="maxPerAuthor">The maximum number of records per author.</param>
     /// <param name="bestFirst">A total order that puts the best record first.</param>
     public static AuthorPool<T> Empty(int limit, int maxPerAuthor, IComparer<T> bestFirst) =>
-        new(limit, maxPerAuthor, bestFirst, ImmutableDictionary<(string Author, string BulletId), T>.Empty);
+        new(limit, maxPerAuthor, bestFirst, ImmutableDictionary<(string Author, string Key), T>.Empty);
 
-    /// <summary>Returns an author's record for a playbook lesson, or null if there is none.</summary>
-    public T? Find(string author, string bulletId) => _records.GetValueOrDefault((author, bulletId));
+    /// <summary>Returns an author's record with the given <see cref="IBulletRecord.Key"/>, or null if there is none.</summary>
+    public T? Find(string author, string key) => _records.GetValueOrDefault((author, key));
 
     /// <summary>
     /// Merges a record. Returns the same instance if the record is already known, or if the set is full and the record ranks too low to keep.
@@ -59,7 +62,7 @@ internal sealed class AuthorPool<T>
     /// <summary>Merges a record. If the set then exceeds its size limit, <paramref name="selectEvicted"/> chooses the record to evict.</summary>
     public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T> selectEvicted)
     {
-        var key = (record.Author, record.BulletId);
+        var key = (record.Author, record.Key);
         if (_records.TryGetValue(key, out var known) && _bestFirst.Compare(known, record) <= 0)
         {
             return this;
@@ -76,6 +79,6 @@ internal sealed class AuthorPool<T>
             return this;
         }
 
-        return new AuthorPool<T>(_limit, _maxPerAuthor, _bestFirst, evicted is null ? merged : merged.Remove((evicted.Author, evicted.BulletId)));
+        return new AuthorPool<T>(_limit, _maxPerAuthor, _bestFirst, evicted is null ? merged : merged.Remove((evicted.Author, evicted.Key)));
     }
 }

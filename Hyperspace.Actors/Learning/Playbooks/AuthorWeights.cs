@@ -5,19 +5,12 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// </summary>
 /// <param name="self">This peer's id.</param>
 /// <param name="getWeight">A function that returns the weight of a peer id, from 0 to 1. The function is never called for this peer.</param>
-/// <param name="getEarnedWeight">A function that returns the earned part of a peer's weight, or null if all weight counts as earned.</param>
-internal sealed class AuthorWeights(string self, Func<string, double> getWeight, Func<string, double>? getEarnedWeight = null)
+internal sealed class AuthorWeights(string self, Func<string, double> getWeight)
 {
     private readonly Dictionary<string, ulong> _cache = new(StringComparer.Ordinal);
 
     /// <summary>This peer's id.</summary>
     public string Self => self;
-
-    /// <summary>
-    /// The authors' weights, computed only from the trust that each author has earned. These weights exclude the initial trust that unknown authors get. Use
-    /// them for irreversible decisions.
-    /// </summary>
-    public AuthorWeights Earned => field ??= getEarnedWeight is null ? this : new AuthorWeights(self, getEarnedWeight);
 
     /// <summary>Creates weights that are the same for all authors.</summary>
     public static AuthorWeights Uniform(string self) => new(self, _ => 1);

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
@@ -14,6 +15,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     private readonly Dictionary<string, BulletEvidence> _evidence = new(StringComparer.Ordinal);
     private readonly HashSet<BulletSource> _sources = [];
     private ulong _spellingWeight;
+    private HybridTime? _originTime;
 
     /// <summary>The bullet's id.</summary>
     public string Id => id;
@@ -53,6 +55,21 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
 
     /// <summary>Records that the lesson existed at the given time. Only the earliest such time is kept.</summary>
     public void UpdateFirstSeen(HybridTime time) => FirstSeenMs = Math.Min(FirstSeenMs, time.WallMs);
+
+    /// <summary>The author and audience of the earliest record that proposed the lesson.</summary>
+    public (string Author, Audience Audience) Origin { get; private set; } = ("", Audience.Private);
+
+    /// <summary>Adds a record that proposed the lesson. The result does not depend on the order of the calls.</summary>
+    public void AddOrigin(HybridTime time, string author, Audience audience)
+    {
+        if (
+            _originTime is not { } known
+            || (time.CompareTo(known) is var order && (order < 0 || (order == 0 && string.CompareOrdinal(author, Origin.Author) < 0)))
+        )
+        {
+            (_originTime, Origin) = (time, (author, audience));
+        }
+    }
 
     /// <summary>Marks the lesson as generated from stored runs, and displays the generated text.</summary>
     public void MarkDerived(string text)

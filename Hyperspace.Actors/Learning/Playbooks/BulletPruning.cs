@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// <param name="Evidence">The weighted evidence of all authors, excluding evidence that tombstones cover.</param>
 /// <param name="IsHidden">Whether the bullet is hidden from callers.</param>
 /// <param name="IsToBePruned">
-/// Whether this peer should write a tombstone, because evidence from authors with earned trust shows that the bullet is ineffective and no local tombstone
+/// Whether this peer should write a tombstone, because the evidence shows that the bullet is ineffective and no local tombstone
 /// covers that evidence.
 /// </param>
 internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Members, WeightedEvidence Evidence, bool IsHidden, bool IsToBePruned)
@@ -74,7 +74,7 @@ internal static class BulletPruning
             [.. group.Select(draft => draft.Id)],
             counted,
             isHidden,
-            ShouldPrune(group, weights.Earned)
+            ShouldPrune(group, weights)
         );
     }
 
@@ -87,16 +87,16 @@ internal static class BulletPruning
             ? evidence.Harmful >= evidence.Helpful && evidence.Helpful + evidence.Harmful >= MinWeightedEvidence
             : evidence.Neutral >= MinWeightedEvidence;
 
-    private static bool ShouldPrune(IReadOnlyList<BulletDraft> group, AuthorWeights earned)
+    private static bool ShouldPrune(IReadOnlyList<BulletDraft> group, AuthorWeights weights)
     {
         if (group.Any(draft => draft.IsDerived))
         {
             return false;
         }
 
-        var (all, uncovered, _) = CollectEvidence(group, earned);
-        var isPrunedHere = group.All(draft => draft.Tombstones.Any(tombstone => tombstone.Author == earned.Self));
-        return IsIneffective(SumWeighted(uncovered, earned)) || (!isPrunedHere && IsIneffective(SumWeighted(all, earned)));
+        var (all, uncovered, _) = CollectEvidence(group, weights);
+        var isPrunedHere = group.All(draft => draft.Tombstones.Any(tombstone => tombstone.Author == weights.Self));
+        return IsIneffective(SumWeighted(uncovered, weights)) || (!isPrunedHere && IsIneffective(SumWeighted(all, weights)));
     }
 
     /// <summary>
@@ -200,6 +200,8 @@ internal static class BulletPruning
         return new BulletView(group[0].Id, group[0].Section, group[0].Text, sum.Helpful, sum.Harmful, score, SelectSources(group, weights), trusted.Count)
         {
             LearntAt = group.Min(draft => draft.FirstSeenMs) is var since && since <= MaxUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds((long)since) : null,
+            Author = group[0].Origin.Author,
+            Audience = group[0].Origin.Audience,
         };
     }
 

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
@@ -14,6 +15,18 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
 {
     /// <summary>The ids of the runs that the lesson was drawn from. If the author listed no runs, the id of the signed envelope is used instead.</summary>
     public IReadOnlyList<string> Sources => Count.Sources.Count > 0 ? Count.Sources : [Envelope.Id];
+
+    /// <inheritdoc/>
+    public string Key => GetKey(BulletId, Envelope.Audience);
+
+    /// <summary>Whether the record replaces the author's earlier record and removes its text.</summary>
+    public bool IsRetraction => Count.RetractedId.Length > 0;
+
+    /// <summary>Whether the author wrote the lesson, as opposed to only rating or retracting it.</summary>
+    public bool IsProposal => !IsRetraction && !Count.IsVote;
+
+    /// <summary>Returns the key of a record. An author has separate counters for each audience, so that no audience learns about another.</summary>
+    public static string GetKey(string bulletId, Audience audience) => bulletId + audience.Value;
 
     /// <summary>The author's counters.</summary>
     public BulletEvidence Evidence => BulletEvidence.From(Count);

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Reflectors;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
@@ -22,8 +23,14 @@ internal sealed class Playbook
 
     private readonly Dictionary<string, (string Section, string Text)> _spellings;
 
-    private Playbook(IReadOnlyList<EvaluatedBullet> all, Dictionary<string, (string Section, string Text)> spellings, AuthorWeights weights)
+    private Playbook(
+        IReadOnlyList<EvaluatedBullet> all,
+        Dictionary<string, (string Section, string Text)> spellings,
+        IReadOnlyList<InsightRecord> records,
+        AuthorWeights weights
+    )
     {
+        Records = records;
         All = all;
         Weights = weights;
         _spellings = spellings;
@@ -40,6 +47,9 @@ internal sealed class Playbook
     /// <summary>All lessons, including hidden ones, best first.</summary>
     public IReadOnlyList<EvaluatedBullet> All { get; }
 
+    /// <summary>The counters that the playbook was built from.</summary>
+    public IReadOnlyList<InsightRecord> Records { get; }
+
     /// <summary>How much this peer trusted each author when the playbook was built.</summary>
     public AuthorWeights Weights { get; }
 
@@ -51,17 +61,20 @@ internal sealed class Playbook
     /// <param name="derived">The bullets derived from the stored runs.</param>
     /// <param name="reflected">The counters and tombstones from peers' reflections.</param>
     /// <param name="weights">The author weights.</param>
-    public static Playbook Build(string taskType, IEnumerable<DerivedBullet> derived, PlaybookState reflected, AuthorWeights weights)
+    public static Playbook Build(string taskType, IEnumerable<DerivedBullet> derived, PlaybookRecords reflected, AuthorWeights weights)
     {
         var drafts = new Dictionary<string, BulletDraft>(StringComparer.Ordinal);
         foreach (var bullet in derived)
         {
             var draft = GetOrAddDraft(PlaybookRules.ComputeBulletId(taskType, bullet.Section, bullet.Text), bullet.Section);
             draft.MarkDerived(bullet.Text);
+            var runs = bullet.Helpful.Concat(bullet.Harmful).Concat(bullet.Context).ToList();
+            var audience = runs.Select(run => run.Audience).Distinct().ToList() is [var common] ? common : Audience.Private;
             foreach (var run in bullet.Helpful)
             {
                 draft.AddEvidence(run.Author, new BulletEvidence(1, 0, 0));
                 draft.UpdateFirstSeen(run.Time);
+                draft.AddOrigin(run.Time, run.Author, audience);
             }
 
             foreach (var run in bullet.Harmful)
@@ -69,12 +82,20 @@ internal sealed class Playbook
                 draft.AddEvidence(run.Author, new BulletEvidence(0, 1, 0));
             }
 
-            draft.AddSources(bullet.Helpful.Concat(bullet.Harmful).Concat(bullet.Context).Select(run => new BulletSource(run.Id, run.Author)));
+            draft.AddSources(runs.Select(run => new BulletSource(run.Id, run.Author)));
         }
 
-        foreach (var record in reflected.Records)
+        // Votes repeat a lesson's text, but they must not keep it alive after its authors have retracted it or lost this peer's trust.
+        var proposed = reflected.Insights.Where(record => record.IsProposal).Select(record => record.BulletId).ToHashSet(StringComparer.Ordinal);
+        List<InsightRecord> records = [.. reflected.Insights.Where(record => !record.IsRetraction && proposed.Contains(record.BulletId))];
+        foreach (var record in records)
         {
             var draft = GetOrAddDraft(record.BulletId, record.Count.Section);
+            if (record.IsProposal)
+            {
+                draft.AddOrigin(record.Envelope.Time, record.Author, record.Envelope.Audience);
+            }
+
             draft.AddSpelling(record.Count.Text, record.Author);
             draft.UpdateFirstSeen(record.Envelope.Time);
             draft.AddEvidence(record.Author, record.Evidence);
@@ -92,6 +113,7 @@ internal sealed class Playbook
         return new Playbook(
             [.. NearDuplicates.Group([.. drafts.Values]).Select(group => BulletPruning.Evaluate(group, weights)).Order(EvaluatedBullet.BestFirst)],
             drafts.Values.ToDictionary(draft => draft.Id, draft => (draft.Section, draft.Text), StringComparer.Ordinal),
+            records,
             weights
         );
 

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 
@@ -18,9 +19,9 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// <summary>
 /// Maintains the playbook of one task type. This actor is a persistent child of <see cref="TaskTypeActor"/>. Its state, a <see cref="PlaybookCuratorState"/>,
 /// holds the stored runs and the lessons that all peers reported. The actor answers queries from that state. It also requests an analysis of each local run to
-/// find new lessons, and prunes ineffective lessons. Local changes are signed, persisted and published by gossip.
+/// find new lessons, and prunes ineffective lessons. Local changes are signed, persisted and sent to their audience.
 /// </summary>
-internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
+internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
 {
     private const int EventsPerSnapshot = 200;
     private const int MaxExecutionLength = 64 * 1024;
@@ -32,45 +33,52 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     private readonly IActorRef _reflector;
     private readonly SnapshotPolicy _pace = new(EventsPerSnapshot);
     private PlaybookCuratorState _state;
-    private bool _hasRuns;
-    private (PlaybookCuratorState State, long Trust, Playbook Playbook)? _cachedPlaybook;
+    private IReadOnlyList<StoredTrajectory>? _runs;
+    private long? _runsSelectedAt;
+    private bool _hasUnsavedRetractions;
+    private (PlaybookCuratorState State, Playbook Playbook)? _cachedPlaybook;
 
     public PlaybookCuratorActor(string taskType, LearningServices services, IActorRef reflector)
         : base("learning-" + taskType + "-playbook", Journals.Default)
     {
         _services = services;
         _reflector = reflector;
-        _state = PlaybookCuratorState.Empty(taskType, services.Trajectories.Identity.PeerId.ToString(), services.Reflector);
+        _strangers = _state = PlaybookCuratorState.Empty(taskType, services.Trajectories.Identity.PeerId.ToString(), services.Reflector);
 
         Recover<EnvelopeKept>(Apply);
         Recover<SnapshotOffer>(offer =>
         {
             var snapshot = (TaskTypeSnapshot)offer.Snapshot;
-            _state = snapshot
-                .Envelopes.Aggregate(_state, (state, envelope) => state.Add(LearningJournal.OpenEnvelope(envelope), out _))
+            _state = LearningJournal
+                .OpenEnvelopes(snapshot.Envelopes, snapshot.SharedEnvelopes)
+                .Aggregate(_state, (state, envelope) => state.Add(envelope, out _))
                 .WithReflected(snapshot.Reflected);
         });
         Recover<RecoveryCompleted>(_ => OnStateChanged());
 
         Command<TrajectoryCommands.Reflect>(OnReflect);
-        Command<TrajectoryCommands.GetPlaybook>(_ => Sender.Tell(new PlaybookView(taskType, GetPlaybook().Visible)));
+        Command<TrajectoryCommands.GetPlaybook>(_ => Sender.Tell(new PlaybookView(taskType, GetPlaybook().Visible) { PublicBullets = GetPublicBullets() }));
+        Command<TrajectoryCommands.Retract>(OnRetract);
         Command<TrajectoryMessages.WorkingSetChanged>(changed =>
         {
-            _state = _state.WithRuns(changed.BestFirst);
-            if (!_hasRuns)
+            var isFirst = _runs is null;
+            (_runs, _runsSelectedAt) = (changed.BestFirst, null);
+            if (isFirst)
             {
-                _hasRuns = true;
                 SchedulePrune();
             }
         });
         Command<TaskTypeMessages.Ingest>(OnIngest);
         Command<PlaybookMessages.RunFinished>(OnRunFinished);
         Command<PlaybookMessages.ReflectionCompleted>(OnReflected);
-        Command<PlaybookMessages.Prune>(_ => PublishDeltas(_state.Playbook.Prune(taskType, GetPlaybook()) is { } delta ? [delta] : [], () => { }));
+        Command<PlaybookMessages.Prune>(_ => OnPrune());
+        Command<PlaybookMessages.TrustChanged>(_ => OnTrustChanged());
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private LearningAccess Access => _services.Trajectories.Access;
 
     protected override bool RetainsEvents => false;
 
@@ -82,29 +90,44 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void OnIngest(TaskTypeMessages.Ingest message)
     {
-        var (next, changes) = (_state, new List<EnvelopeKept>());
-        foreach (var envelope in message.Envelopes)
+        // A record from before audiences existed is stored as private. Its public copy has the same id and must not be added again.
+        var stored = _state.Envelopes.Select(envelope => envelope.Id).ToHashSet(StringComparer.Ordinal);
+        var (next, strangers, changes) = (_state, _strangers, new List<EnvelopeKept>());
+        foreach (var envelope in message.Envelopes.Where(envelope => !stored.Contains(envelope.Id)))
         {
-            var before = next;
-            next = before.Add(envelope, out _);
-            if (!ReferenceEquals(next, before))
+            if (Access.IsTrusted(envelope))
             {
-                changes.Add(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) });
+                var before = next;
+                next = before.Add(envelope, out _);
+                changes.AddRange(ReferenceEquals(next, before) ? [] : [LearningJournal.ToEvent(envelope)]);
+            }
+            else if (Access.IsFromStranger(envelope))
+            {
+                _strangers = _strangers.Add(envelope, out _);
             }
         }
 
         if (changes.Count == 0)
         {
-            message.Acknowledge(_state.Envelopes);
+            Complete(hasChanged: !ReferenceEquals(strangers, _strangers));
             return;
         }
 
         PersistAllFor(message.ReplyTo ?? ActorRefs.Nobody, changes, Apply, () =>
         {
-            OnStateChanged();
             SaveSnapshotIfDue();
-            message.Acknowledge(_state.Envelopes);
+            Complete(hasChanged: true);
         });
+
+        void Complete(bool hasChanged)
+        {
+            if (hasChanged)
+            {
+                OnStateChanged();
+            }
+
+            message.Acknowledge(_state.Envelopes.Concat(_strangers.Envelopes).Where(envelope => !envelope.Audience.IsPrivate));
+        }
     }
 
     private void OnReflect(TrajectoryCommands.Reflect command)
@@ -135,11 +158,62 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
             return;
         }
 
+        var audience = command.Audience ?? Access.GetDefaultAudience(command.Folder);
         var effect = command.Success ? BulletEffect.Helpful : BulletEffect.Harmful;
         var reflection = new Reflection([], [.. insights.Select(text => new Insight(PlaybookSections.Insights, text, effect))]);
-        PublishDeltas(_state.Reflect(reflection, TrajectoryReference.FindId(command.Execution), GetPlaybook()), () =>
-            Sender.Tell(new BulletsReflected(FindInsightBullets(insights)))
+        var changes = Reflect(reflection, TrajectoryReference.FindId(command.Execution), audience);
+        if (command.IsPreview)
+        {
+            Sender.Tell(new BulletsReflected([.. changes.Select(change => ToPreview(change.Delta.Bullets[0], audience))], audience));
+            return;
+        }
+
+        Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(audience.IsPublic));
+        PublishDeltas(changes, () => Sender.Tell(new BulletsReflected(FindInsightBullets(insights), audience)));
+    }
+
+    private List<(PlaybookDelta Delta, Audience Audience)> Reflect(Reflection reflection, string? trajectoryId, Audience audience) =>
+        [.. _state.Reflect(reflection, trajectoryId, GetPlaybook(), audience).Select(delta => (delta, audience))];
+
+    private BulletView ToPreview(BulletCount count, Audience audience)
+    {
+        var score = default(WeightedEvidence).Plus(BulletEvidence.From(count), WeightedEvidence.Unit).Score;
+        var id = PlaybookRules.GetBulletId(_state.TaskType, count);
+        return new BulletView(id, count.Section, count.Text, count.Helpful, count.Harmful, score, [.. count.Sources], Authors: 1)
+        {
+            Author = _state.Playbook.Self,
+            Audience = audience,
+        };
+    }
+
+    private void OnRetract(TrajectoryCommands.Retract command)
+    {
+        if (!_state.Playbook.Records.Any(record => record.BulletId == command.Id && record.Author == _state.Playbook.Self && record.IsProposal))
+        {
+            Sender.Tell(
+                new Refusal(
+                    ErrorCodes.NotFound,
+                    $"This peer has written no lesson with this id for task type {_state.TaskType}. Only its author can retract a lesson. "
+                        + "To remove a lesson that was derived from runs, retract the runs."
+                )
+            );
+            return;
+        }
+
+        var changes = _state.Playbook.Retract(_state.TaskType, command.Id);
+        PublishDeltas(changes, () => Sender.Tell(new Retracted([.. changes.Select(change => change.Audience)])));
+    }
+
+    private void OnPrune()
+    {
+        var (state, playbook) = (_state.Playbook, GetPlaybook());
+        var tombstones = (state.Prune(_state.TaskType, playbook)?.Tombstones ?? []).Select(tombstone =>
+            (
+                new PlaybookDelta { TaskType = _state.TaskType, Tombstones = { tombstone } },
+                Access.GetFeedbackAudience(state.GetTombstoneAudience(tombstone.BulletId, playbook))
+            )
         );
+        PublishDeltas([.. tombstones, .. state.FindOrphanedVotes().SelectMany(id => state.Retract(_state.TaskType, id))], () => { });
     }
 
     private List<BulletView> FindInsightBullets(IEnumerable<string> insights) =>
@@ -152,10 +226,21 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void OnReflected(PlaybookMessages.ReflectionCompleted reflected)
     {
-        var id = ContextState.ToBytes(reflected.TrajectoryId);
+        var (reflection, runId, audience) = reflected;
+        var id = ContextState.ToBytes(runId);
+
+        // A vote repeats the lesson's text, so it is shared only if the lesson is already known to the run's audience.
+        var known = GetPlaybook().Records.Where(record => record.Envelope.Audience == audience).Select(record => record.BulletId).ToHashSet();
+        var tags = reflection.Tags.ToLookup(tag => audience.IsPrivate || known.Contains(tag.BulletId));
         PublishDeltas(
-            _state.HasReflected(id) ? [] : _state.Reflect(reflected.Reflection, reflected.TrajectoryId, GetPlaybook()),
-            () => Context.Parent.Tell(new TrajectoryMessages.LocalRunReflected(reflected.TrajectoryId)),
+            _state.HasReflected(id)
+                ? []
+                :
+                [
+                    .. Reflect(reflection with { Tags = [.. tags[true]] }, runId, audience),
+                    .. Reflect(new Reflection([.. tags[false]], []), runId, Audience.Private),
+                ],
+            () => Context.Parent.Tell(new TrajectoryMessages.LocalRunReflected(runId)),
             id
         );
     }
@@ -168,21 +253,33 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
             return;
         }
 
-        var playbook = GetPlaybook();
+        var audience = finished.Run.Audience;
+        var bullets = finished
+            .BulletIds.Select(GetPlaybook().Find)
+            .OfType<BulletView>()
+            .DistinctBy(bullet => bullet.Id)
+            .ToLookup(bullet => audience.IsPrivate || bullet.Audience.IsPublic || bullet.Audience == audience);
         _reflector.Tell(
-            new FinishedRun(_state.TaskType, finished.Run, [.. finished.BulletIds.Select(playbook.Find).OfType<BulletView>().DistinctBy(bullet => bullet.Id)])
+            new FinishedRun(_state.TaskType, Access.RemoveUntrustedResults(finished.Run), [.. bullets[true]])
+            {
+                WithheldBulletIds = [.. bullets[false].Select(bullet => bullet.Id)],
+            }
         );
     }
 
-    /// <summary>Returns the cached playbook. The playbook is rebuilt first if the state or the trust in any author has changed.</summary>
+    /// <summary>Returns the playbook of own, circle and trusted records. The user vouches for their authors, so reputation does not weight them.</summary>
     private Playbook GetPlaybook()
     {
-        var version = _services.Trust?.Version ?? 0;
-        if (_cachedPlaybook is not { } cached || cached.State != _state || cached.Trust != version)
+        if (Access.Directory.Version is var version && _runsSelectedAt != version)
         {
-            var self = _state.Playbook.Self;
-            var weights = _services.Trust is { } trust ? new AuthorWeights(self, trust.GetWeight, trust.GetEarnedWeight) : AuthorWeights.Uniform(self);
-            _cachedPlaybook = cached = (_state, version, _state.BuildPlaybook(weights));
+            _runsSelectedAt = version;
+            _state = _state.WithRuns(Access.SelectTrusted(_runs ?? []));
+            _strangers = _strangers.WithRuns(Access.SelectFromStrangers(_runs ?? []));
+        }
+
+        if (_cachedPlaybook is not { } cached || cached.State != _state)
+        {
+            _cachedPlaybook = cached = (_state, _state.BuildPlaybook(AuthorWeights.Uniform(_state.Playbook.Self), _state.Playbook.Select(Access.IsTrusted)));
         }
 
         return cached.Playbook;
@@ -192,12 +289,10 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     /// Signs, persists and publishes this peer's playbook changes (deltas), then invokes the callback. If the changes come from analyzing a run, that run is
     /// marked as analyzed when the last change is persisted. Changes that have no effect on the local state are not published.
     /// </summary>
-    private void PublishDeltas(IReadOnlyList<PlaybookDelta> deltas, Action onCompleted, ByteString? reflected = null)
+    private void PublishDeltas(IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> deltas, Action onCompleted, ByteString? reflected = null)
     {
         var changes = deltas
-            .Select(delta =>
-                SignedEnvelope.Seal(_services.Trajectories.Identity.Keys, EnvelopeTypes.PlaybookDelta, delta.ToByteArray(), _services.Trajectories.Clock.Next())
-            )
+            .Select(change => Seal(change.Delta, change.Audience))
             .Where(envelope => !ReferenceEquals(_state.Add(envelope, out _), _state))
             .ToList();
         foreach (var envelope in changes)
@@ -213,6 +308,17 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
         DeferAsync(deltas, _ => onCompleted());
     }
 
+    // In a circle, the slot makes a record replace the author's earlier record about the same lesson.
+    private SignedEnvelope Seal(PlaybookDelta delta, Audience audience)
+    {
+        var slot =
+            audience.CircleId is null ? ""
+            : delta.Bullets.Count > 0 ? "lesson/" + PlaybookRules.GetBulletId(delta.TaskType, delta.Bullets[0])
+            : "pruned/" + delta.Tombstones[0].BulletId;
+        var (keys, time) = (_services.Trajectories.Identity.Keys, _services.Trajectories.Clock.Next());
+        return SignedEnvelope.Seal(keys, EnvelopeTypes.PlaybookDelta, delta.ToByteArray(), time, audience: audience, slot: slot);
+    }
+
     /// <summary>Persists the envelope if it changes the state, then invokes the callback.</summary>
     private void PersistEnvelope(SignedEnvelope envelope, Action onCompleted, ByteString? reflected = null)
     {
@@ -222,7 +328,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
             return;
         }
 
-        Persist(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes), Reflected = reflected ?? ByteString.Empty }, e =>
+        Persist(LearningJournal.ToEvent(envelope, reflected), e =>
         {
             Apply(e);
             OnStateChanged();
@@ -234,8 +340,10 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void SaveSnapshotIfDue()
     {
-        if (_pace.IsDue(_state.Envelopes.Sum(envelope => (long)envelope.Bytes.Length)))
+        // A snapshot deletes the earlier events, which still contain the retracted text.
+        if (_pace.IsDue(_state.Envelopes.Sum(envelope => (long)envelope.Bytes.Length)) || _hasUnsavedRetractions)
         {
+            _hasUnsavedRetractions = false;
             SaveSnapshot(_state.ToSnapshot());
         }
     }
@@ -243,7 +351,9 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     private void Apply(EnvelopeKept e)
     {
         _pace.RecordEvent(e.Envelope.Length);
-        _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope), out _);
+        var envelope = LearningJournal.OpenEnvelope(e);
+        _state = _state.Add(envelope, out _);
+        _hasUnsavedRetractions |= PlaybookDelta.Parser.ParseFrom(envelope.Payload.Span).Bullets.Any(bullet => bullet.RetractedId.Length > 0);
         if (!e.Reflected.IsEmpty)
         {
             _state = _state.WithReflected(e.Reflected);
@@ -252,14 +362,14 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void OnStateChanged()
     {
-        Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged(_state.Envelopes));
+        Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. _state.Envelopes, .. _strangers.Envelopes]));
         SchedulePrune();
     }
 
     // Bullets derived from runs must not be pruned, so pruning waits until the runs are loaded.
     private void SchedulePrune()
     {
-        if (_hasRuns && !Timers.IsTimerActive(nameof(PlaybookMessages.Prune)))
+        if (_runs is not null && !Timers.IsTimerActive(nameof(PlaybookMessages.Prune)))
         {
             Timers.StartSingleTimer(nameof(PlaybookMessages.Prune), PlaybookMessages.Prune.Instance, PruneInterval);
         }

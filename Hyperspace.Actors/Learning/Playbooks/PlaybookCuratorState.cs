@@ -5,6 +5,7 @@ using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
@@ -56,7 +57,8 @@ internal sealed class PlaybookCuratorState
         new(taskType, reflector, [], null, PlaybookState.Empty(self, limits ?? PlaybookLimits.Default), []);
 
     /// <summary>Returns the state with the stored runs replaced.</summary>
-    public PlaybookCuratorState WithRuns(IReadOnlyList<StoredTrajectory> bestFirst) => new(TaskType, _reflector, bestFirst, null, Playbook, _reflectedRunIds);
+    public PlaybookCuratorState WithRuns(IReadOnlyList<StoredTrajectory> bestFirst) =>
+        new(TaskType, _reflector, bestFirst, _derived, Playbook, _reflectedRunIds);
 
     /// <summary>Merges a verified envelope. Returns the same instance if nothing changes, and also sets a refusal if the envelope is invalid.</summary>
     public PlaybookCuratorState Add(SignedEnvelope envelope, out Refusal? refusal)
@@ -86,7 +88,9 @@ internal sealed class PlaybookCuratorState
     /// Builds the playbook, using the given trust weight for each author. Runs by untrusted authors are used only if there are no runs by trusted authors. This
     /// prevents an attacker from fabricating runs to make a bad tool or parameter look successful.
     /// </summary>
-    public Playbook BuildPlaybook(AuthorWeights weights)
+    /// <param name="weights">The author weights.</param>
+    /// <param name="records">The counters and tombstones to use, or null for all of those in this state.</param>
+    public Playbook BuildPlaybook(AuthorWeights weights, PlaybookRecords? records = null)
     {
         var trusted = weights.PreferTrusted(Runs, run => run.Author);
         if (_derived is not { } derived || !derived.Runs.SequenceEqual(trusted))
@@ -94,21 +98,20 @@ internal sealed class PlaybookCuratorState
             _derived = derived = (trusted, _reflector.Reflect(trusted));
         }
 
-        return Playbooks.Playbook.Build(TaskType, derived.Bullets, Playbook, weights);
+        return Playbooks.Playbook.Build(TaskType, derived.Bullets, records ?? Playbook.Select(), weights);
     }
 
     /// <summary>Converts the analysis of a run (a reflection) into playbook changes. See <see cref="PlaybookState.Reflect"/>.</summary>
-    public IReadOnlyList<PlaybookDelta> Reflect(Reflection reflection, string? trajectoryId, Playbook current) =>
-        Playbook.Reflect(TaskType, reflection, trajectoryId, current);
+    public IReadOnlyList<PlaybookDelta> Reflect(Reflection reflection, string? trajectoryId, Playbook current, Audience? audience = null) =>
+        Playbook.Reflect(TaskType, reflection, trajectoryId, current, audience);
 
     /// <summary>Creates a snapshot of all data that came from analyzing runs. The data is sorted, so equal states serialize to identical bytes.</summary>
     public TaskTypeSnapshot ToSnapshot()
     {
         var snapshot = new TaskTypeSnapshot();
         snapshot.Reflected.AddRange(_reflectedRunIds);
-        snapshot.Envelopes.AddRange(
-            Envelopes.OrderBy(envelope => envelope.Id, StringComparer.Ordinal).Select(envelope => UnsafeByteOperations.UnsafeWrap(envelope.Bytes))
-        );
+        snapshot.Envelopes.AddRange(LearningJournal.ToSnapshot(Envelopes, isShared: false));
+        snapshot.SharedEnvelopes.AddRange(LearningJournal.ToSnapshot(Envelopes, isShared: true));
         return snapshot;
     }
 }

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
@@ -23,5 +24,8 @@ internal static class PlaybookMessages
     }
 
     /// <summary>A message that delivers a run's analysis to the playbook actor.</summary>
-    public sealed record ReflectionCompleted(Reflection Reflection, string TrajectoryId);
+    public sealed record ReflectionCompleted(Reflection Reflection, string TrajectoryId, Audience Audience);
+
+    /// <summary>A message that reports that the user's circles or trust settings have changed.</summary>
+    public sealed record TrustChanged;
 }

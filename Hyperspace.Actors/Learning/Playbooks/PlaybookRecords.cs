@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The records in one signed update to a playbook.</summary>
+/// <summary>A set of playbook records, such as those in one signed update.</summary>
 /// <param name="Insights">The bullet counters.</param>
-/// <param name="Tombstones">The tombstones of the bullets that the delta's author pruned.</param>
+/// <param name="Tombstones">The tombstones of pruned bullets.</param>
 internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IReadOnlyList<TombstoneRecord> Tombstones)
 {
     /// <summary>
@@ -42,14 +42,7 @@ internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IR
         return refusal is not null
             ? null
             : new PlaybookRecords(
-                [
-                    .. delta.Bullets.Select(bullet => new InsightRecord(
-                        PlaybookRules.ComputeBulletId(taskType, bullet.Section, bullet.Text),
-                        author,
-                        bullet,
-                        envelope
-                    )),
-                ],
+                [.. delta.Bullets.Select(bullet => new InsightRecord(PlaybookRules.GetBulletId(taskType, bullet), author, bullet, envelope))],
                 [.. delta.Tombstones.Select(tombstone => new TombstoneRecord(tombstone, envelope))]
             );
     }

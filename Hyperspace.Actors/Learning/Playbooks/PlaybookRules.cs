@@ -61,6 +61,10 @@ public static partial class PlaybookRules
         return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, BulletIdLength / 2);
     }
 
+    /// <summary>Returns the id of the lesson that a record counts or retracts.</summary>
+    public static string GetBulletId(string taskType, BulletCount count) =>
+        count.RetractedId.Length > 0 ? count.RetractedId : ComputeBulletId(taskType, count.Section, count.Text);
+
     /// <summary>Returns true if the string has the format of a playbook lesson's id.</summary>
     public static bool IsBulletId(string? text) => text is { Length: BulletIdLength } && text.All(char.IsAsciiHexDigitLower);
 
@@ -131,9 +135,11 @@ public static partial class PlaybookRules
     }
 
     private static bool IsValidBullet(BulletCount bullet) =>
-        bullet.Section is { Length: >= 1 and <= 32 }
-        && bullet.Section.All(c => char.IsAsciiLetterLower(c) || c == '-')
-        && IsValidText(bullet.Text)
+        (
+            bullet.RetractedId.Length > 0
+                ? IsBulletId(bullet.RetractedId) && bullet.Section.Length + bullet.Text.Length == 0
+                : bullet.Section is { Length: >= 1 and <= 32 } && bullet.Section.All(c => char.IsAsciiLetterLower(c) || c == '-') && IsValidText(bullet.Text)
+        )
         && IsWithinLimits(BulletEvidence.From(bullet))
         && bullet.Sources.Count <= MaxSources
         && bullet.Sources.All(TrajectoryRules.IsTrajectoryId);

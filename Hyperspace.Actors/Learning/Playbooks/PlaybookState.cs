@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
@@ -78,7 +79,53 @@ internal sealed class PlaybookState
         );
 
     /// <summary>Returns this peer's rating counts for a playbook lesson, or null if there are none.</summary>
-    public InsightRecord? FindLocalRecord(string bulletId) => _local.Find(Self, bulletId);
+    /// <param name="bulletId">The lesson's id.</param>
+    /// <param name="audience">The audience of the counts, or null for the public.</param>
+    public InsightRecord? FindLocalRecord(string bulletId, Audience? audience = null) =>
+        _local.Find(Self, InsightRecord.GetKey(bulletId, audience ?? Audience.Public));
+
+    /// <summary>Returns the counters and tombstones whose envelopes satisfy a predicate, or all of them if the predicate is null.</summary>
+    public PlaybookRecords Select(Func<SignedEnvelope, bool>? isIncluded = null) =>
+        isIncluded is null
+            ? new(Records, Tombstones)
+            : new([.. Records.Where(record => isIncluded(record.Envelope))], [.. Tombstones.Where(tombstone => isIncluded(tombstone.Envelope))]);
+
+    /// <summary>Returns the changes that retract this peer's records of a lesson, one for each audience. The list is empty if there are no such records.</summary>
+    public IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Retract(string taskType, string bulletId) =>
+        [
+            .. _local
+                .Records.Where(record => record.BulletId == bulletId && !record.IsRetraction)
+                .Select(record =>
+                    (
+                        // With equal counters, the later record wins.
+                        new PlaybookDelta { TaskType = taskType, Bullets = { WithCounts(new BulletCount { RetractedId = bulletId }, record.Evidence) } },
+                        record.Envelope.Audience
+                    )
+                ),
+        ];
+
+    /// <summary>Returns the ids of retracted lessons whose text is still contained in this peer's votes.</summary>
+    public IEnumerable<string> FindOrphanedVotes() =>
+        Records
+            .GroupBy(record => record.BulletId, StringComparer.Ordinal)
+            .Where(bullet =>
+                bullet.Any(record => record.IsRetraction)
+                && !bullet.Any(record => record.IsProposal)
+                && bullet.Any(record => record.Author == Self && !record.IsRetraction)
+            )
+            .Select(bullet => bullet.Key);
+
+    /// <summary>Returns the audience that all records behind a new tombstone share, or the private audience if they differ.</summary>
+    public Audience GetTombstoneAudience(string bulletId, Playbook current) =>
+        current
+            .Records.Where(record => record.BulletId == bulletId)
+            .Select(record => record.Envelope.Audience)
+            .Concat(_localTombstones.Find(Self, bulletId) is { } previous ? [previous.Envelope.Audience] : [])
+            .Distinct()
+            .ToList()
+            is [var common]
+            ? common
+            : Audience.Private;
 
     /// <summary>
     /// Merges a signed playbook update whose signature is verified. Returns the same instance if nothing changes. If the content is invalid, also sets a
@@ -125,7 +172,8 @@ internal sealed class PlaybookState
     /// <param name="reflection">The new insights and the tags of existing bullets.</param>
     /// <param name="trajectoryId">The id of the run that was reflected on, or null if the run has no id.</param>
     /// <param name="current">The playbook built from this state. Other authors' bullets are signed with the spelling that this playbook shows.</param>
-    public IReadOnlyList<PlaybookDelta> Reflect(string taskType, Reflection reflection, string? trajectoryId, Playbook current)
+    /// <param name="audience">The audience whose counters change, or null for the public.</param>
+    public IReadOnlyList<PlaybookDelta> Reflect(string taskType, Reflection reflection, string? trajectoryId, Playbook current, Audience? audience = null)
     {
         var counts = new Dictionary<string, BulletCount>(StringComparer.Ordinal);
         foreach (var insight in reflection.Insights)
@@ -135,28 +183,45 @@ internal sealed class PlaybookState
             );
         }
 
-        var known = reflection.Tags.Count == 0 ? [] : Records.Select(record => record.BulletId).ToHashSet(StringComparer.Ordinal);
+        var known = reflection.Tags.Count == 0 ? [] : current.Records.Select(record => record.BulletId).ToHashSet(StringComparer.Ordinal);
         foreach (var tag in reflection.Tags)
         {
             if (known.Contains(tag.BulletId) && current.FindSpelling(tag.BulletId) is (var section, var text))
             {
-                Count(tag.BulletId, tag.Effect, () => new BulletCount { Section = section, Text = text });
+                Count(tag.BulletId, tag.Effect, () => new BulletCount
+                    {
+                        Section = section,
+                        Text = text,
+                        IsVote = true,
+                    });
             }
         }
 
-        return [.. counts.Values.Chunk(PlaybookRules.MaxBulletsPerDelta).Select(chunk => new PlaybookDelta { TaskType = taskType, Bullets = { chunk } })];
+        // One lesson per record, so that a retraction deletes the text together with its envelope.
+        return [.. counts.Values.Select(count => new PlaybookDelta { TaskType = taskType, Bullets = { count } })];
 
         void Count(string id, BulletEffect? effect, Func<BulletCount> createCount)
         {
             // An evicted counter resumes from the values in the tombstone. If it restarted at zero, the tombstone would cover the new evidence.
-            var existing = FindLocalRecord(id)?.Count
+            var existing = FindLocalRecord(id, audience)?.Count
                 ?? (_localTombstones.Find(Self, id)?.FindListedEvidence(Self) is { } covered ? WithCounts(createCount(), covered) : null);
             if (counts.ContainsKey(id) || (existing is not null && (effect is null || (trajectoryId is not null && existing.Sources.Contains(trajectoryId)))))
             {
                 return;
             }
 
-            var count = existing?.Clone() ?? createCount();
+            var count = createCount();
+            if (existing is { RetractedId.Length: > 0 })
+            {
+                count = WithCounts(count, BulletEvidence.From(existing));
+            }
+            else if (existing is not null)
+            {
+                var isVote = count.IsVote && existing.IsVote;
+                count = existing.Clone();
+                count.IsVote = isVote;
+            }
+
             count.Helpful = Math.Min(PlaybookRules.MaxCount, count.Helpful + (effect == BulletEffect.Helpful ? 1UL : 0));
             count.Harmful = Math.Min(PlaybookRules.MaxCount, count.Harmful + (effect == BulletEffect.Harmful ? 1UL : 0));
             count.Neutral = Math.Min(PlaybookRules.MaxCount, count.Neutral + (effect == BulletEffect.Neutral ? 1UL : 0));
@@ -172,25 +237,18 @@ internal sealed class PlaybookState
 
             counts[id] = count;
         }
-
-        static BulletCount WithCounts(BulletCount count, BulletEvidence evidence)
-        {
-            (count.Helpful, count.Harmful, count.Neutral) = (evidence.Helpful, evidence.Harmful, evidence.Neutral);
-            return count;
-        }
     }
 
     /// <summary>
     /// Returns a playbook change that prunes ineffective lessons, or null if nothing changes. Pruning is permanent, so a lesson's ratings count only if their
-    /// authors have earned trust. This peer stores a record (tombstone) for each lesson that it prunes, and never evicts these records. Once their number
+    /// authors are trusted. This peer stores a record (tombstone) for each lesson that it prunes, and never evicts these records. Once their number
     /// reaches the limit, further ineffective lessons are hidden but not pruned.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="current">The playbook built from this state.</param>
     public PlaybookDelta? Prune(string taskType, Playbook current)
     {
-        var earned = current.Weights.Earned;
-        var records = Records.Where(record => earned.GetWeight(record.Author) > 0).ToLookup(record => record.BulletId, StringComparer.Ordinal);
+        var records = current.Records.Where(record => current.Weights.GetWeight(record.Author) > 0).ToLookup(record => record.BulletId, StringComparer.Ordinal);
         var remainingCapacity = _localTombstones.RemainingCapacity;
         var delta = new PlaybookDelta { TaskType = taskType };
         foreach (var id in current.All.Where(bullet => bullet.IsToBePruned).SelectMany(bullet => bullet.Members).Distinct(StringComparer.Ordinal))
@@ -208,5 +266,11 @@ internal sealed class PlaybookState
         }
 
         return delta.Tombstones.Count > 0 ? delta : null;
+    }
+
+    private static BulletCount WithCounts(BulletCount count, BulletEvidence evidence)
+    {
+        (count.Helpful, count.Harmful, count.Neutral) = (evidence.Helpful, evidence.Harmful, evidence.Neutral);
+        return count;
     }
 }

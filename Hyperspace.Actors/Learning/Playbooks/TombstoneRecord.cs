@@ -57,13 +57,14 @@ internal sealed class TombstoneRecord : IBulletRecord
     {
         var seen = new Dictionary<string, BulletEvidence>(previous?._seen ?? FrozenDictionary<string, BulletEvidence>.Empty, StringComparer.Ordinal);
         var hasGrown = false;
-        foreach (var record in records)
+        foreach (var author in records.GroupBy(record => record.Author, StringComparer.Ordinal))
         {
-            var before = previous?.GetCoveredEvidence(record.Author) ?? default;
-            if (record.Evidence.Subtract(before).Total > 0)
+            var evidence = author.Aggregate(default(BulletEvidence), (sum, record) => sum.Plus(record.Evidence)).CappedAt(PlaybookRules.MaxCount);
+            var before = previous?.GetCoveredEvidence(author.Key) ?? default;
+            if (evidence.Subtract(before).Total > 0)
             {
                 hasGrown = true;
-                seen[record.Author] = record.Evidence.Max(before);
+                seen[author.Key] = evidence.Max(before);
             }
         }
 

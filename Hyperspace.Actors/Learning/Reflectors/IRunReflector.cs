@@ -7,7 +7,11 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// <param name="TaskType">The task type.</param>
 /// <param name="Run">The run as it was signed, with secrets redacted.</param>
 /// <param name="UsedBullets">The bullets that were issued for the run.</param>
-internal sealed record FinishedRun(string TaskType, StoredTrajectory Run, IReadOnlyList<BulletView> UsedBullets);
+internal sealed record FinishedRun(string TaskType, StoredTrajectory Run, IReadOnlyList<BulletView> UsedBullets)
+{
+    /// <summary>Issued bullets that a model must not see, because it could repeat them to the run's audience. They are rated by the outcome alone.</summary>
+    public IReadOnlyList<string> WithheldBulletIds { get; init; } = [];
+}
 
 /// <summary>
 /// Analyzes one run to rate the playbook lessons (bullets) that the agent was given, and to propose new lessons. The ACE paper (arXiv:2510.04618) calls this

@@ -105,8 +105,12 @@ internal sealed class ReflectorActor : HandlerActor
         StartNext();
     }
 
-    private static void Reply(QueuedRun queued, Reflection? reflection) =>
-        queued.ReplyTo.Tell(new PlaybookMessages.ReflectionCompleted(reflection ?? OutcomeReflector.Reflect(queued.Run), queued.Run.Run.Id));
+    private static void Reply(QueuedRun queued, Reflection? analysis)
+    {
+        var (reflection, run) = (analysis ?? OutcomeReflector.Reflect(queued.Run), queued.Run.Run);
+        var withheld = queued.Run.WithheldBulletIds.Select(id => new BulletTag(id, OutcomeReflector.GetEffect(run)));
+        queued.ReplyTo.Tell(new PlaybookMessages.ReflectionCompleted(reflection with { Tags = [.. reflection.Tags, .. withheld] }, run.Id, run.Audience));
+    }
 
     private sealed record QueuedRun(FinishedRun Run, IActorRef ReplyTo);
 

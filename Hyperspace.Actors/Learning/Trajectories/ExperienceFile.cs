@@ -14,7 +14,10 @@ internal static class ExperienceFile
     public const string BestFirstOrderBy = "reward DESC, wall_ms DESC, counter DESC, id";
 
     /// <summary>The current schema version. This build also reads earlier versions.</summary>
-    public const int SchemaVersion = 1;
+    public const int SchemaVersion = 2;
+
+    /// <summary>The SQL condition that holds for a run that may be served to any peer.</summary>
+    public const string IsPublic = "place IN (SELECT place FROM public_runs)";
 
     // The searchable columns are stored separately from the envelopes and are clustered by task type.
     private const string Schema = """
@@ -30,7 +33,7 @@ internal static class ExperienceFile
         CREATE TABLE bodies (number INTEGER PRIMARY KEY, hash BLOB NOT NULL UNIQUE, own INTEGER NOT NULL, bytes BLOB NOT NULL);
         """;
 
-    // Tables that were added later. Older versions ignore them.
+    // Tables that were added later. public_runs lists the runs that may be served to any peer; runs from version 1 are not listed.
     private const string SchemaAdditions = """
         CREATE TABLE IF NOT EXISTS unfinished (
           number INTEGER PRIMARY KEY, task_type INTEGER NOT NULL, id BLOB NOT NULL, context TEXT, session TEXT,
@@ -38,6 +41,9 @@ internal static class ExperienceFile
         CREATE TABLE IF NOT EXISTS attempts (
           task_type INTEGER NOT NULL, goal BLOB NOT NULL, tries INTEGER NOT NULL, successes INTEGER NOT NULL, latest INTEGER NOT NULL,
           PRIMARY KEY (task_type, goal)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS public_runs (
+          place INTEGER PRIMARY KEY, task_type INTEGER NOT NULL, id BLOB NOT NULL, author INTEGER NOT NULL, size INTEGER NOT NULL);
+        CREATE INDEX IF NOT EXISTS retractions ON runs (task_type, goal, author) WHERE pool = 4;
         """;
 
     // The session column was added after its table, so existing files may lack it.
@@ -52,7 +58,7 @@ internal static class ExperienceFile
                 EnsureCreated(path);
                 return OpenWrite(path);
             },
-            ["task_types", "authors", "runs", "envelopes", "bodies", "unfinished", "attempts"]
+            ["task_types", "authors", "runs", "envelopes", "bodies", "unfinished", "attempts", "public_runs"]
         );
 
     /// <summary>Creates the file if it does not exist. Only the file's owner can read it.</summary>
@@ -67,6 +73,10 @@ internal static class ExperienceFile
         {
             case 0:
                 connection.Execute($"PRAGMA journal_mode=WAL; BEGIN IMMEDIATE; {Schema} PRAGMA user_version = {SchemaVersion}; COMMIT");
+                break;
+            case < SchemaVersion:
+                // Version 1 would serve private and circle runs to every peer, so it must no longer open the file.
+                connection.Execute($"PRAGMA user_version = {SchemaVersion}");
                 break;
             case > SchemaVersion:
                 throw new InvalidDataException($"{FileName} was written by a newer version of Hyperspace. Use that version or a different data directory.");
@@ -86,7 +96,7 @@ internal static class ExperienceFile
     public static SqliteConnection OpenWrite(string path) =>
         Open(
             new SqliteConnectionStringBuilder { DataSource = path, Pooling = false },
-            "PRAGMA synchronous=NORMAL; PRAGMA busy_timeout=30000; PRAGMA cache_size=-32768; PRAGMA temp_store=MEMORY"
+            "PRAGMA synchronous=NORMAL; PRAGMA busy_timeout=30000; PRAGMA cache_size=-32768; PRAGMA secure_delete=ON; PRAGMA temp_store=MEMORY"
         );
 
     /// <summary>Opens a read-only connection.</summary>

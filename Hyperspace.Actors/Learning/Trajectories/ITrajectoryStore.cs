@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
@@ -11,7 +12,7 @@ internal enum RunWriteResult
     /// <summary>The write was committed to disk.</summary>
     Stored,
 
-    /// <summary>The data was already stored.</summary>
+    /// <summary>The data was already stored, or its author has retracted it.</summary>
     AlreadyExists,
 
     /// <summary>The write queue is full, and nothing was written.</summary>
@@ -96,7 +97,7 @@ internal interface ITrajectoryStore : IAsyncDisposable
     /// </summary>
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
-    /// <summary>Returns the ids of a task type's runs, for syncing with neighbors.</summary>
+    /// <summary>Returns the ids of a task type's public runs, for syncing with neighbors.</summary>
     Task<RunIds> GetIdsAsync(string taskType);
 
     /// <summary>
@@ -108,6 +109,11 @@ internal interface ITrajectoryStore : IAsyncDisposable
     /// <summary>Stores the full content of a large run whose truncated copy is already stored. Returns false if no stored run refers to that content.</summary>
     Task<bool> AddBodyAsync(RunBody body);
 
+    /// <summary>Returns the audience of a run of any task type, or null if the run is not stored.</summary>
+    Task<Audience?> FindAudienceAsync(string id);
+
     /// <summary>Returns the full content of a large run by its hash, or null if the content is not stored.</summary>
-    Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash);
+    /// <param name="hash">The hash of the content.</param>
+    /// <param name="isPublicOnly">Whether to return the content only if its run is public.</param>
+    Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash, bool isPublicOnly = false);
 }

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -17,6 +18,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
 {
     /// <summary>Validates and signs a run that this peer was asked to record. Returns null and sets a refusal if the run is invalid.</summary>
     /// <param name="command">The record request.</param>
+    /// <param name="audience">The peers that may receive the run.</param>
     /// <param name="storedRuns">The stored runs of the task type.</param>
     /// <param name="attempts">This peer's attempt counts for the goals of the task type.</param>
     /// <param name="keys">This peer's signing keys.</param>
@@ -25,6 +27,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     /// <param name="refusal">The reason that the run was rejected, or null on success.</param>
     public static LocalRun? Create(
         TrajectoryCommands.Record command,
+        Audience audience,
         IReadOnlyCollection<StoredTrajectory> storedRuns,
         GoalAttempts attempts,
         KeyPair keys,
@@ -40,9 +43,10 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
             return null;
         }
 
-        var (signed, body) = RunCompaction.Compact(whole!);
+        var (signed, body) = RunCompaction.Compact(whole!, audience);
         (signed.Tries, signed.Successes) = CountAttempts(signed, attempts, storedRuns, AuthorIdCache.GetString(keys.PeerId));
-        var envelope = SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, signed.ToByteArray(), time);
+        var slot = audience.CircleId is null ? "" : FormattableString.Invariant($"run/{time.WallMs}.{time.Counter}");
+        var envelope = SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, signed.ToByteArray(), time, audience: audience, slot: slot);
         if (StoredTrajectory.Read(envelope, command.TaskType, out refusal) is not { } run)
         {
             return null;

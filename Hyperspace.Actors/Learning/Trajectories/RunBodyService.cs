@@ -68,7 +68,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITr
                 throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent requests for the full content of runs. Try again later.");
             }
 
-            if (await store.GetBodyAsync(hash).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
+            if (await store.GetBodyAsync(hash, isPublicOnly: true).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
             {
                 reply.Body = UnsafeByteOperations.UnsafeWrap(body);
             }

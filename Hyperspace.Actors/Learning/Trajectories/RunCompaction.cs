@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
@@ -49,6 +50,9 @@ internal static class RunCompaction
         record.BodyBytes = (ulong)fullBytes.Length;
         return (record, new RunBody(Convert.ToHexStringLower(hash), fullBytes));
     }
+
+    /// <summary>Compacts a run for an audience. A circle receives the whole run, because the full versions of truncated runs are served only if public.</summary>
+    public static (Trajectory Record, RunBody? Body) Compact(Trajectory run, Audience audience) => audience.CircleId is null ? Compact(run) : (run, null);
 
     /// <summary>Returns the SHA-256 hash of the full run as lowercase hex, or null if <paramref name="run"/> was not truncated.</summary>
     public static string? GetBodyHash(Trajectory run) => run.BodyHash.IsEmpty ? null : Convert.ToHexStringLower(run.BodyHash.Span);

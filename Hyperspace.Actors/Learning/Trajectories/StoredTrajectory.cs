@@ -1,7 +1,9 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
@@ -18,6 +20,12 @@ internal enum RunPool
 
     /// <summary>Runs that repair a failed run.</summary>
     Repairs,
+
+    /// <summary>Outlines of runs.</summary>
+    Outlines,
+
+    /// <summary>Records that retract a run. They are stored and synced like runs, but are never held in memory.</summary>
+    Retractions = 4,
 }
 
 /// <summary>
@@ -35,8 +43,10 @@ internal sealed class StoredTrajectory
     // The measured size of this object, its strings, and its entries in the working set's collections.
     private const int OverheadBytes = 640;
 
-    private readonly ReadOnlyMemory<byte> _payload;
     private readonly uint[] _terms;
+    private readonly string[] _providers;
+    private ReadOnlyMemory<byte> _payload;
+    private FilteredRun? _filtered;
 
     private StoredTrajectory(SignedEnvelope envelope, Trajectory run)
     {
@@ -55,7 +65,20 @@ internal sealed class StoredTrajectory
         HasInput = run.Input.Length > 0;
         Repairs = run.Repairs.IsEmpty ? null : Convert.ToHexStringLower(run.Repairs.Span);
         BodyHash = RunCompaction.GetBodyHash(run);
+        Audience = envelope.Audience;
+        IsOutline = run.IsOutline;
+        Retracts = run.Retracts.IsEmpty ? null : Convert.ToHexStringLower(run.Retracts.Span);
+        _providers = [.. run.Steps.Select(FindProvider).OfType<string>().Distinct(StringComparer.Ordinal)];
     }
+
+    /// <summary>The peers that may receive the run. A run that was stored before runs had audiences is private.</summary>
+    public Audience Audience { get; }
+
+    /// <summary>Whether the record is only the outline of a run (see <see cref="RunOutline"/>).</summary>
+    public bool IsOutline { get; }
+
+    /// <summary>The ID of the author's run that this record retracts, or null if the record is not a retraction.</summary>
+    public string? Retracts { get; }
 
     /// <summary>The run's id, which is the hash of its envelope.</summary>
     public string Id { get; }
@@ -101,7 +124,9 @@ internal sealed class StoredTrajectory
 
     /// <summary>The pool that the run belongs to.</summary>
     public RunPool Pool =>
-        IsRepair ? RunPool.Repairs
+        Retracts is not null ? RunPool.Retractions
+        : IsOutline ? RunPool.Outlines
+        : IsRepair ? RunPool.Repairs
         : IsFailure ? RunPool.Failures
         : RunPool.Runs;
 
@@ -124,7 +149,7 @@ internal sealed class StoredTrajectory
     public int EstimatedBytes => _payload.Length + (_terms.Length * sizeof(uint)) + OverheadBytes;
 
     /// <summary>Whether the run can be shown as an example.</summary>
-    public bool IsExemplar => IsSuccess || IsVerifiedRepair;
+    public bool IsExemplar => !IsOutline && (IsSuccess || IsVerifiedRepair);
 
     /// <summary>A comparer that sorts runs by descending reward, then newest first, then by id.</summary>
     public static IComparer<StoredTrajectory> BestFirst { get; } =
@@ -139,6 +164,37 @@ internal sealed class StoredTrajectory
 
     /// <summary>Parses and returns the signed run. The result is not cached.</summary>
     public Trajectory Parse() => Trajectory.Parser.ParseFrom(_payload.Span);
+
+    /// <summary>
+    /// Returns the run without the results and error messages of some tool providers. Only the protocol's own error codes are kept. The copy has the same ID
+    /// and is cached.
+    /// </summary>
+    public StoredTrajectory WithoutResultsOf(Predicate<string> isExcluded)
+    {
+        var excluded = Array.FindAll(_providers, isExcluded);
+        if (excluded.Length == 0)
+        {
+            return this;
+        }
+
+        if (_filtered is { } cached && cached.Providers.SequenceEqual(excluded))
+        {
+            return cached.Run;
+        }
+
+        var run = Parse();
+        foreach (var step in run.Steps.Where(step => FindProvider(step) is { } provider && excluded.Contains(provider)))
+        {
+            // The output of a delegated task is its worker's result.
+            run.Output = step.Output.Length > 0 && run.Output.Contains(step.Output, StringComparison.Ordinal) ? "" : run.Output;
+            (step.Output, step.Error) = ("", ErrorText.GetKnownCode(step.Error));
+        }
+
+        var copy = (StoredTrajectory)MemberwiseClone();
+        (copy._payload, copy._filtered) = (run.ToByteArray(), null);
+        _filtered = new FilteredRun(excluded, copy);
+        return copy;
+    }
 
     /// <summary>
     /// Reads a run received from another peer. Works like <see cref="Read"/>, but also rejects envelopes larger than
@@ -185,4 +241,11 @@ internal sealed class StoredTrajectory
             : TrajectoryRules.Validate(run);
         return refusal is null ? new StoredTrajectory(envelope, run) : null;
     }
+
+    private static string? FindProvider(TrajectoryStep step) =>
+        step.Name.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash && PeerId.TryParse(step.Name[..slash], out var provider)
+            ? AuthorIdCache.GetString(provider)
+            : null;
+
+    private sealed record FilteredRun(string[] Providers, StoredTrajectory Run);
 }

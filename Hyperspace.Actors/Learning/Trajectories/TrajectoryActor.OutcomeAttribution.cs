@@ -35,14 +35,20 @@ internal sealed partial class TrajectoryActor
         if (unfinished.Count > 0)
         {
             // The previous process may have stopped before it followed the task type.
-            Context.Parent.Tell(new TrajectoryMessages.FollowRequested());
+            Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(unfinished.Any(run => run.Envelope.Audience.IsPublic)));
         }
 
         foreach (var (envelope, origin) in unfinished)
         {
             if (StoredTrajectory.Read(envelope, _taskType, out var refusal) is { } run)
             {
-                StartPostProcessing(run, origin, isRepeated: true);
+                // Members sync only the records that reached the circle's store. Whether an outline was allowed is not stored, so none is assumed.
+                if (run.Audience.CircleId is not null)
+                {
+                    Context.Parent.Tell(new TrajectoryMessages.Publish(envelope));
+                }
+
+                StartPostProcessing(run, origin, hasOutline: false, isRepeated: true);
             }
             else
             {
@@ -51,14 +57,16 @@ internal sealed partial class TrajectoryActor
         }
     }
 
-    private void StartPostProcessing(StoredTrajectory run, RunOrigin origin, bool isRepeated)
+    private void StartPostProcessing(StoredTrajectory run, RunOrigin origin, bool hasOutline, bool isRepeated)
     {
         _unfinished[run.Id] = PostProcessingSteps.None;
         Context.Parent.Tell(new TrajectoryMessages.LocalRunRecorded(run, origin) { IsRepeated = isRepeated });
         var signed = run.Parse();
         if (_registry.TryGet<ActorKeys.Matrix>(out var matrix) && LocalRun.GetToolOutcomes(run, signed) is { Count: > 0 } outcomes)
         {
-            matrix.Tell(new MatrixCommands.Observe(run.Id, signed.Input, outcomes));
+            matrix.Tell(
+                new MatrixCommands.Observe(run.Id, signed.Input, outcomes) { Sharing = new OutcomeSharing(run.Audience, hasOutline || run.Audience.IsPublic) }
+            );
         }
         else
         {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
@@ -9,7 +10,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class TrajectoryActor
 {
-    // Trust values change with every outcome, but an author rarely switches between trusted and untrusted.
+    // Only the pools depend on this check. Readers evaluate trust on every request.
     private static readonly TimeSpan TrustCheckInterval = TimeSpan.FromSeconds(10);
 
     // Limits the cache, because the number of identities is unbounded and most of them have no runs in the working set.
@@ -21,23 +22,19 @@ internal sealed partial class TrajectoryActor
     /// <summary>Creates an empty in-memory set of runs. The set uses the current trust in each run's author.</summary>
     private TrajectoryState CreateEmptyState()
     {
-        _trustVersion = _trust?.Version ?? 0;
+        _trustVersion = _services.Access.Directory.Version;
         var known = _trustedAuthors = new Dictionary<string, bool>(StringComparer.Ordinal);
         return TrajectoryState.Empty(_services.Identity.PeerId.ToString(), TrajectoryLimits.Default, author =>
-            known.TryGetValue(author, out var isTrusted) ? isTrusted : known[author] = _trust?.GetWeight(author) > 0
+            known.TryGetValue(author, out var isTrusted) ? isTrusted : known[author] = _services.Access.Directory.IsTrusted(author)
         );
     }
 
     private void RegisterTrustHandlers()
     {
-        if (_trust is not null)
-        {
-            Timers.StartPeriodicTimer(nameof(TrajectoryMessages.CheckTrust), TrajectoryMessages.CheckTrust.Instance, TrustCheckInterval);
-        }
-
+        Timers.StartPeriodicTimer(nameof(TrajectoryMessages.CheckTrust), TrajectoryMessages.CheckTrust.Instance, TrustCheckInterval);
         Receive<TrajectoryMessages.CheckTrust>(_ =>
         {
-            if (_trust!.Version == _trustVersion && _trustedAuthors.Count < MaxCachedAuthors)
+            if (_services.Access.Directory.Version == _trustVersion && _trustedAuthors.Count < MaxCachedAuthors)
             {
                 return;
             }

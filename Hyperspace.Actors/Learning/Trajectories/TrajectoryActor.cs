@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Google.Protobuf;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
@@ -26,7 +26,6 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
-    private readonly ITrust? _trust;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<StoredTrajectory> _unrankedRuns = [];
@@ -36,11 +35,10 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private int _inFlightCount;
     private bool _isStopping;
 
-    public TrajectoryActor(string taskType, TrajectoryServices services, ITrust? trust, IReadOnlyActorRegistry registry)
+    public TrajectoryActor(string taskType, TrajectoryServices services, IReadOnlyActorRegistry registry)
     {
         _taskType = taskType;
         _services = services;
-        _trust = trust;
         _registry = registry;
         _state = CreateEmptyState();
         Loading();
@@ -103,11 +101,11 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         Receive<TrajectoryCommands.Query>(query =>
         {
             RankNewRuns();
-            Sender.Tell(
-                new TrajectoryMatches(
-                    TrajectoryMapper.ToViews(TrajectoryRetrieval.Query(_state.BestFirst, query.Input, Math.Clamp(query.Limit, 1, MaxMatches)))
-                )
-            );
+            var limit = Math.Clamp(query.Limit, 1, MaxMatches);
+            var matches = TrajectoryRetrieval
+                .Query([.. _state.BestFirst.Where(_services.Access.IsTrusted)], query.Input, limit)
+                .Concat(TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit));
+            Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(matches.Take(limit))));
         });
         Receive<TrajectoryMessages.RunsStored>(stored => OnRunsStored(stored.Runs));
         Receive<RunWritten>(OnRunWritten);
@@ -125,13 +123,16 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         RegisterPostProcessingHandlers();
         RegisterAgreementHandlers();
         RegisterTrustHandlers();
+        RegisterRetractionHandlers();
     }
 
     private void OnRecord(TrajectoryCommands.Record command)
     {
+        var sharing = _services.Access.GetSharing(command);
         if (
             LocalRun.Create(
                 command,
+                sharing.Audience,
                 [.. _state.BestFirst, .. _unrankedRuns],
                 _attempts,
                 _services.Identity.Keys,
@@ -154,6 +155,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
         var recording = new Recording(
             run,
+            sharing,
             Sender,
             new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId))
         );
@@ -207,7 +209,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     private void StoreLocalRun(Recording recording)
     {
-        Context.Parent.Tell(new TrajectoryMessages.FollowRequested());
+        Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(recording.Sharing.RevealsTaskType));
         _inFlightCount++;
 
         // The run counts as recorded only after it is written to disk.
@@ -230,7 +232,8 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         if (outcome is RunWriteResult.Stored or RunWriteResult.AlreadyExists)
         {
             Context.Parent.Tell(new TrajectoryMessages.Publish(recording.Local.Envelope));
-            StartPostProcessing(recording.Local.Run, recording.Origin, isRepeated: false);
+            PublishOutline(recording);
+            StartPostProcessing(recording.Local.Run, recording.Origin, recording.Sharing.HasOutline, isRepeated: false);
         }
         else
         {
@@ -248,7 +251,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
                         ErrorCodes.JournalFailed,
                         "Failed to store the run, so it was not published. Check the disk or the database, then try again."
                     ),
-                    _ => new TrajectoryRecorded(recording.Local.Run.Id),
+                    _ => new TrajectoryRecorded(recording.Local.Run.Id, recording.Sharing.Audience, recording.Sharing.HasOutline),
                 }
             )
         );
@@ -258,6 +261,26 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
 
         StopWhenDone();
+    }
+
+    private void PublishOutline(Recording recording)
+    {
+        if (RunOutline.Create(recording.Local.Signed, recording.Sharing, _services.Access.Tools) is not { } outline)
+        {
+            return;
+        }
+
+        var envelope = SignedEnvelope.Seal(_services.Identity.Keys, EnvelopeTypes.Trajectory, outline.ToByteArray(), _services.Clock.Next());
+        var publish = new TrajectoryMessages.Publish(envelope, outline.TaskType);
+        if (recording.Sharing.RevealsTaskType)
+        {
+            // Stored so that peers that follow the task type later can fetch it. The store logs a failure.
+            _services.Store.AddAsync(_taskType, envelope, StoredTrajectory.Read(envelope, _taskType, out _)!).PipeTo(Context.Parent, success: _ => publish);
+        }
+        else
+        {
+            Context.Parent.Tell(publish);
+        }
     }
 
     private void UndoAttempt(StoredTrajectory run)
@@ -314,7 +337,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private sealed record RunWritten(Recording Recording, RunWriteResult Outcome);
 
     /// <summary>A local run that is being recorded, together with the actor to reply to. Also holds the run's context id and session id.</summary>
-    private sealed record Recording(LocalRun Local, IActorRef Caller, RunOrigin Origin);
+    private sealed record Recording(LocalRun Local, RunSharing Sharing, IActorRef Caller, RunOrigin Origin);
 
     /// <summary>The result of checking that a run's session exists on this peer. The refusal is null if it does.</summary>
     private sealed record SessionChecked(Recording Recording, Refusal? Error);

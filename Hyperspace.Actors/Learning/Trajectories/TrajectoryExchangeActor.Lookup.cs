@@ -20,7 +20,7 @@ internal sealed partial class TrajectoryExchangeActor
         var (found, _) = await _services
             .Store.FindAsync(_taskType, [Convert.FromHexString(get.TrajectoryId)], TrajectoryRules.MaxEnvelopeBytes)
             .ConfigureAwait(false);
-        if (found.Count == 0 || StoredTrajectory.Read(found[0], _taskType, out _) is not { } record)
+        if (found.Count == 0 || StoredTrajectory.Read(found[0], _taskType, out _) is not { Retracts: null } record)
         {
             return new Refusal(
                 ErrorCodes.NotFound,

@@ -79,6 +79,9 @@ internal sealed partial class TrajectoryExchangeActor
     {
         var outcomes = await Task.WhenAll(runs.Select(run => _services.Store.AddAsync(_taskType, run.Envelope, run.Run))).ConfigureAwait(false);
         self.Tell(new TrajectoryMessages.RunsStored([.. runs.Where((_, i) => outcomes[i] == RunWriteResult.Stored).Select(run => run.Run)]));
+
+        // A retracted run, or a run that is stored but not served, would otherwise be fetched in every sync.
+        Reject([.. runs.Where((_, i) => outcomes[i] == RunWriteResult.AlreadyExists).Select(run => run.Run.Id)], self);
         return outcomes.All(outcome => outcome is RunWriteResult.Stored or RunWriteResult.AlreadyExists);
     }
 

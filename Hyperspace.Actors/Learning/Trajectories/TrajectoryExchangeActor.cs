@@ -266,7 +266,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
 
         var wanted = request.Want.Select(id => id.ToByteArray()).ToList();
         var (runs, lookedFor) = await _services.Store.FindAsync(_taskType, wanted, SetReconciliation.MaxReplyBytes).ConfigureAwait(false);
-        var runsById = runs.ToDictionary(envelope => envelope.Id, StringComparer.Ordinal);
+        var runsById = runs.Where(envelope => envelope.Audience.IsPublic).ToDictionary(envelope => envelope.Id, StringComparer.Ordinal);
         var bytes = 0;
         foreach (var id in wanted.Take(lookedFor).Select(Convert.ToHexStringLower))
         {

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -97,14 +98,14 @@ internal static class TrajectoryMapper
     }
 
     /// <summary>Converts a stored run to the view that is returned to callers.</summary>
-    public static TrajectoryView ToView(StoredTrajectory stored) => ToView(stored.Id, stored.Author, stored.Parse());
+    public static TrajectoryView ToView(StoredTrajectory stored) => ToView(stored.Id, stored.Author, stored.Audience, stored.Parse());
 
     /// <summary>
     /// Converts the full version of a truncated run to the view that is returned to callers. Fields that the full version lacks are copied from the signed,
     /// truncated run.
     /// </summary>
     public static TrajectoryView ToView(StoredTrajectory stored, Trajectory record, Trajectory full) =>
-        ToView(stored.Id, stored.Author, full) with
+        ToView(stored.Id, stored.Author, stored.Audience, full) with
         {
             Tries = (int)record.Tries,
             Successes = (int)record.Successes,
@@ -114,14 +115,26 @@ internal static class TrajectoryMapper
     /// <summary>
     /// Returns the data that would be shared with other peers if the run were recorded. Returns null and sets a refusal if the run would be rejected.
     /// </summary>
-    public static TrajectoryPreview? Preview(TrajectoryCommands.Record record, string self, DateTimeOffset now, out Refusal? refusal)
+    public static TrajectoryPreview? Preview(TrajectoryCommands.Record record, LearningAccess access, string self, DateTimeOffset now, out Refusal? refusal)
     {
         var run = FromRecord(record, now, out var replacements, out refusal);
         var bytes = run?.CalculateSize() ?? 0;
         refusal ??= TrajectoryRules.ValidateSize(bytes);
-        return refusal is null
-            ? new TrajectoryPreview(ToView("", self, run!), replacements, bytes, BodyByHash: RunCompaction.Compact(run!).Body is not null)
-            : null;
+        if (refusal is not null)
+        {
+            return null;
+        }
+
+        var sharing = access.GetSharing(record);
+        return new TrajectoryPreview(
+            ToView("", self, sharing.Audience, run!),
+            replacements,
+            bytes,
+            RunCompaction.Compact(run!, sharing.Audience).Body is not null
+        )
+        {
+            Outline = RunOutline.Create(run!, sharing, access.Tools) is { } outline ? ToView("", self, Audience.Public, outline) : null,
+        };
     }
 
     /// <summary>Converts runs to views in order, stopping when the total envelope size would exceed <see cref="MaxReplyBytes"/>.</summary>
@@ -131,7 +144,7 @@ internal static class TrajectoryMapper
         return [.. runs.TakeWhile(run => (bytes += run.Size) <= MaxReplyBytes).Select(ToView)];
     }
 
-    private static TrajectoryView ToView(string id, string author, Trajectory run) =>
+    private static TrajectoryView ToView(string id, string author, Audience audience, Trajectory run) =>
         new(
             id,
             author,
@@ -147,6 +160,8 @@ internal static class TrajectoryMapper
             Tries = (int)run.Tries,
             Successes = (int)run.Successes,
             BodyBytes = (long)run.BodyBytes,
+            Audience = audience,
+            IsOutline = run.IsOutline,
         };
 
     private static TrajectoryStepView ToView(TrajectoryStep step) =>

@@ -86,11 +86,14 @@ internal static class TrajectoryMessages
     /// </summary>
     public sealed record LocalRunReflected(string TrajectoryId);
 
-    /// <summary>A message that asks the task type's actor to subscribe to the task type, so that its records are exchanged with other peers.</summary>
-    public sealed record FollowRequested;
+    /// <summary>A message that asks the task type's actor to add the task type to this peer's list.</summary>
+    /// <param name="IsPublic">Whether to also subscribe to the task type, which reveals its name to strangers.</param>
+    public sealed record TaskTypeUsed(bool IsPublic);
 
-    /// <summary>Asks the parent actor to gossip a signed record to other peers.</summary>
-    public sealed record Publish(SignedEnvelope Envelope);
+    /// <summary>Asks the parent actor to send a signed record to its audience.</summary>
+    /// <param name="Envelope">The record.</param>
+    /// <param name="TaskType">The task type whose topic carries a public record, or null for the parent's task type.</param>
+    public sealed record Publish(SignedEnvelope Envelope, string? TaskType = null);
 
     /// <summary>
     /// A message that delivers signed records from other peers to the task type's actor. All records in one message have the same type. Runs are not delivered

@@ -88,6 +88,11 @@ public static class TrajectoryRules
             return Invalid("Invalid 'repairs': expected the trajectory id of the failed run.");
         }
 
+        if (run.Retracts.Length is not (0 or IdBytes))
+        {
+            return Invalid("Invalid retraction: expected the trajectory id of the retracted run.");
+        }
+
         return run.Steps.Count > MaxSteps
             ? TooLarge($"The run has {run.Steps.Count} steps; the maximum is {MaxSteps}. Record only the relevant steps.")
             : ValidateText("input", run.Input)

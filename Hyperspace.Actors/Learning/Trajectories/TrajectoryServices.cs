@@ -12,6 +12,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="Bodies">The service that fetches the full bodies of compact runs.</param>
 /// <param name="SyncInterval">The average interval between syncs of a task type with a neighbor.</param>
 /// <param name="Random">A thread-safe random number generator for choosing neighbors and adding jitter.</param>
+/// <param name="Access">The rules for audiences and trust.</param>
 internal sealed record TrajectoryServices(
     PeerIdentity Identity,
     HybridClock Clock,
@@ -20,5 +21,6 @@ internal sealed record TrajectoryServices(
     ITrajectoryStore Store,
     RunBodyService Bodies,
     TimeSpan SyncInterval,
-    Random Random
+    Random Random,
+    LearningAccess Access
 );

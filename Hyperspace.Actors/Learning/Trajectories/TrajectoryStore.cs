@@ -5,6 +5,7 @@ using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Telemetry;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
@@ -46,13 +47,15 @@ internal sealed class TrajectoryStore : ITrajectoryStore
     /// <param name="createMirror">
     /// A factory for the writer that mirrors <see cref="ExperienceFile.Shared"/> to the database, or null if the peer has only the local file.
     /// </param>
+    /// <param name="isStranger">A predicate that returns whether an author's public runs count toward the strangers' quota, or null for no quota.</param>
     public TrajectoryStore(
         string dataDirectory,
         string self,
         ExperienceLimits limits,
         ILogger log,
         Func<string, bool>? isTrusted = null,
-        Func<StoreOutboxWriter>? createMirror = null
+        Func<StoreOutboxWriter>? createMirror = null,
+        Func<string, bool>? isStranger = null
     )
     {
         _path = Path.Combine(dataDirectory, ExperienceFile.FileName);
@@ -65,7 +68,7 @@ internal sealed class TrajectoryStore : ITrajectoryStore
         {
             var file = ExperienceFile.OpenWrite(_path);
             _mirror?.CaptureChanges(file);
-            return new TrajectoryStoreWriter(file, self, limits, isTrusted);
+            return new TrajectoryStoreWriter(file, self, limits, isTrusted, isStranger);
         };
         _writer = _openWriter();
         _mirror?.ReplayLateRecords(ReplayLegacyRuns);
@@ -105,8 +108,8 @@ internal sealed class TrajectoryStore : ITrajectoryStore
         ReadAsync<IReadOnlyList<UnfinishedRun>>(file =>
         {
             using var command = file.Command(
-                """
-                SELECT id, bytes, context, session FROM unfinished JOIN runs USING (task_type, id) JOIN envelopes USING (place)
+                $"""
+                SELECT id, bytes, {ExperienceFile.IsPublic}, context, session FROM unfinished JOIN runs USING (task_type, id) JOIN envelopes USING (place)
                 WHERE task_type = (SELECT number FROM task_types WHERE name = $type) ORDER BY unfinished.number
                 """,
                 ("$type", taskType)
@@ -118,7 +121,7 @@ internal sealed class TrajectoryStore : ITrajectoryStore
                 found.Add(
                     new UnfinishedRun(
                         ReadEnvelope(rows),
-                        new RunOrigin(rows.IsDBNull(2) ? null : rows.GetString(2), rows.IsDBNull(3) ? null : new SessionId(rows.GetString(3)))
+                        new RunOrigin(rows.IsDBNull(3) ? null : rows.GetString(3), rows.IsDBNull(4) ? null : new SessionId(rows.GetString(4)))
                     )
                 );
             }
@@ -178,7 +181,7 @@ internal sealed class TrajectoryStore : ITrajectoryStore
                 $"""
                 WITH mine AS (
                     SELECT *, size > $small AS large, iif(own, 2, author IN (SELECT value FROM json_each($proven))) AS standing
-                    FROM runs WHERE task_type = $type),
+                    FROM runs WHERE task_type = $type AND pool <> {(int)RunPool.Retractions} AND NOT (own AND pool = {(int)RunPool.Outlines})),
                   shapes AS (
                     SELECT *, row_number() OVER (PARTITION BY standing, pool, large, author, goal, shape
                         ORDER BY {ExperienceFile.BestFirstOrderBy}) AS shape_turn
@@ -195,7 +198,7 @@ internal sealed class TrajectoryStore : ITrajectoryStore
                     SELECT id, place, pool, large, row_number() OVER (
                       PARTITION BY standing, pool, large ORDER BY author_turn, goal_turn, shape_turn, {ExperienceFile.BestFirstOrderBy}) AS turn
                     FROM authors)
-                SELECT id, bytes FROM pools JOIN envelopes USING (place)
+                SELECT id, bytes, {ExperienceFile.IsPublic} FROM pools JOIN envelopes USING (place)
                 WHERE turn <= CASE pool WHEN {(int)RunPool.Runs} THEN iif(large, $largeRuns, $runs) WHEN {(int)
                     RunPool.Failures} THEN iif(large, $largeFailures, $failures) ELSE iif(large, $largeRepairs, $repairs) END
                 """,
@@ -219,8 +222,8 @@ internal sealed class TrajectoryStore : ITrajectoryStore
             using var named = file.Command(
                 $"""
                 WITH mine AS (SELECT number FROM task_types WHERE name = $type)
-                SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND (own = 0 OR id NOT IN (
-                  SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND own = 1
+                SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND {ExperienceFile.IsPublic} AND (own = 0 OR id NOT IN (
+                  SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND own = 1 AND {ExperienceFile.IsPublic}
                   ORDER BY {ExperienceFile.BestFirstOrderBy} LIMIT -1 OFFSET $perAuthor))
                 ORDER BY id
                 """,
@@ -228,7 +231,9 @@ internal sealed class TrajectoryStore : ITrajectoryStore
                 ("$perAuthor", _recordsPerAuthor)
             );
             using var own = file.Command(
-                "SELECT id FROM runs WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND own = 1 ORDER BY id",
+                $"""
+                SELECT id FROM runs WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND own = 1 AND {ExperienceFile.IsPublic} ORDER BY id
+                """,
                 ("$type", taskType)
             );
             var ids = ReadIds(named);
@@ -242,7 +247,10 @@ internal sealed class TrajectoryStore : ITrajectoryStore
         ReadAsync(file =>
         {
             using var command = file.Command(
-                "SELECT id, bytes FROM runs JOIN envelopes USING (place) WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND id = $id",
+                $"""
+                SELECT id, bytes, {ExperienceFile.IsPublic} FROM runs JOIN envelopes USING (place)
+                WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND id = $id
+                """,
                 ("$type", taskType),
                 ("$id", DBNull.Value)
             );
@@ -263,10 +271,30 @@ internal sealed class TrajectoryStore : ITrajectoryStore
             return (found, ids.Count);
         });
 
-    public Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash) =>
+    public Task<Audience?> FindAudienceAsync(string id) =>
+        ReadAsync(file =>
+        {
+            using var command = file.Command(
+                $"""
+                SELECT id, bytes, {ExperienceFile.IsPublic} FROM runs JOIN envelopes USING (place)
+                WHERE task_type IN (SELECT number FROM task_types) AND id = $id
+                """,
+                ("$id", Convert.FromHexString(id))
+            );
+            return ReadEnvelopes(command) is [var run, ..] ? run.Audience : null;
+        });
+
+    public Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash, bool isPublicOnly = false) =>
         ReadAsync<ReadOnlyMemory<byte>?>(file =>
         {
-            using var command = file.Command("SELECT bytes FROM bodies WHERE hash = $hash", ("$hash", Convert.FromHexString(hash)));
+            using var command = file.Command(
+                $"""
+                SELECT bytes FROM bodies WHERE hash = $hash
+                  AND (NOT $publicOnly OR EXISTS (SELECT 1 FROM runs WHERE body = $hash AND runs.own = bodies.own AND {ExperienceFile.IsPublic}))
+                """,
+                ("$hash", Convert.FromHexString(hash)),
+                ("$publicOnly", isPublicOnly)
+            );
             return command.ExecuteScalar() is byte[] bytes ? bytes : default(ReadOnlyMemory<byte>?);
         });
 
@@ -291,7 +319,7 @@ internal sealed class TrajectoryStore : ITrajectoryStore
         _writer!.Begin();
         foreach (var (taskType, envelope, run, origin, body) in records.Select(LegacyRunRecords.Read).OfType<LegacyRunRecords.RecordedRun>())
         {
-            _writer.Record(taskType, envelope, run, origin, body);
+            _writer.Record(taskType, envelope with { Audience = Audience.Private }, run, origin, body);
         }
 
         _writer.Commit();
@@ -329,13 +357,18 @@ internal sealed class TrajectoryStore : ITrajectoryStore
         return found;
     }
 
-    /// <summary>Reads the envelope from a row with the columns id and bytes.</summary>
-    private static SignedEnvelope ReadEnvelope(SqliteDataReader row) =>
-        SignedEnvelope.OpenStored((byte[])row.GetValue(1), Convert.ToHexStringLower((byte[])row.GetValue(0)))
-        ?? throw new InvalidDataException(
-            $"{ExperienceFile.FileName} is corrupt: the content of a stored record does not match the record's id. "
-                + $"Restore the data directory from a backup."
-        );
+    /// <summary>Reads the envelope from a row with the columns id, bytes and <see cref="ExperienceFile.IsPublic"/>.</summary>
+    private static SignedEnvelope ReadEnvelope(SqliteDataReader row)
+    {
+        var envelope = SignedEnvelope.OpenStored((byte[])row.GetValue(1), Convert.ToHexStringLower((byte[])row.GetValue(0)))
+            ?? throw new InvalidDataException(
+                $"{ExperienceFile.FileName} is corrupt: the content of a stored record does not match the record's id. "
+                    + $"Restore the data directory from a backup."
+            );
+
+        // Runs from before audiences existed were signed as public, but their authors never chose that.
+        return envelope.Audience.IsPublic && !row.GetBoolean(2) ? envelope with { Audience = Audience.Private } : envelope;
+    }
 
     private Task<RunWriteResult> EnqueueAsync(int bytes, Func<TrajectoryStoreWriter, bool> write)
     {
@@ -391,6 +424,7 @@ internal sealed class TrajectoryStore : ITrajectoryStore
                 writer.Commit();
                 PeerTelemetry.Runs.Add(batch.Count(one => one is { Outcome: RunWriteResult.Stored, Write.Bytes: > 0 }));
                 batch.ForEach(one => one.Write.Completion.SetResult(one.Outcome));
+                writer.TruncateLogIfDue();
             }
             catch (Exception e)
             {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Replication;
+using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
@@ -27,7 +28,7 @@ internal sealed partial class TrajectoryStoreWriter
     /// </summary>
     private void Evict(long taskType, bool isLocal)
     {
-        var evicted = new List<(byte[] Id, long Place, byte[]? Body, long Size)>();
+        List<RunRow> evicted;
         using (
             var ranked = Command(
                 $"""
@@ -52,19 +53,45 @@ internal sealed partial class TrajectoryStoreWriter
             )
         )
         {
-            using var rows = ranked.ExecuteReader();
-            while (rows.Read())
-            {
-                evicted.Add(((byte[])rows.GetValue(0), rows.GetInt64(1), rows.IsDBNull(2) ? null : (byte[])rows.GetValue(2), rows.GetInt64(3)));
-            }
+            evicted = ReadRows(ranked);
         }
 
-        foreach (var (id, place, body, _) in evicted)
+        Delete(taskType, isLocal, evicted);
+        if (isLocal)
+        {
+            EvictAttempts(taskType);
+        }
+
+        _usage[(taskType, isLocal)] = _usage[(taskType, isLocal)] with { AddedSinceEviction = 0 };
+    }
+
+    private sealed record RunRow(byte[] Id, long Place, byte[]? Body, long Size);
+
+    private static RunRow ReadRow(SqliteDataReader row) =>
+        new((byte[])row.GetValue(0), row.GetInt64(1), row.IsDBNull(2) ? null : (byte[])row.GetValue(2), row.GetInt64(3));
+
+    private static List<RunRow> ReadRows(SqliteCommand command)
+    {
+        var found = new List<RunRow>();
+        using var rows = command.ExecuteReader();
+        while (rows.Read())
+        {
+            found.Add(ReadRow(rows));
+        }
+
+        return found;
+    }
+
+    private void Delete(long taskType, bool isLocal, List<RunRow> runs)
+    {
+        foreach (var (id, place, body, _) in runs)
         {
             using var delete = Command(
                 """
                 DELETE FROM runs WHERE task_type = $type AND id = $id;
+                DELETE FROM unfinished WHERE task_type = $type AND id = $id;
                 DELETE FROM envelopes WHERE place = $place;
+                DELETE FROM public_runs WHERE place = $place;
                 DELETE FROM bodies WHERE hash = $body AND NOT EXISTS (SELECT 1 FROM runs WHERE body = $body)
                 """,
                 ("$type", taskType),
@@ -75,14 +102,9 @@ internal sealed partial class TrajectoryStoreWriter
             delete.ExecuteNonQuery();
         }
 
-        TrackEvicted(taskType, IdSet.Create(evicted.Select(run => run.Id)));
-        if (isLocal)
-        {
-            EvictAttempts(taskType);
-        }
-
-        var share = _usage[(taskType, isLocal)];
-        _usage[(taskType, isLocal)] = new Usage(share.Records - evicted.Count, share.Bytes - evicted.Sum(run => run.Size), 0);
+        TrackEvicted(taskType, IdSet.Create(runs.Select(run => run.Id)));
+        var usage = _usage[(taskType, isLocal)];
+        _usage[(taskType, isLocal)] = usage with { Records = usage.Records - runs.Count, Bytes = usage.Bytes - runs.Sum(run => run.Size) };
     }
 
     // Updated before the commit, so that a reader that no longer finds the runs finds their ids here. The ids are not persisted, because the limits may change

@@ -27,8 +27,9 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
     private bool _addedBodies;
     private int _newAuthors;
 
-    public TrajectoryStoreWriter(SqliteConnection file, string self, ExperienceLimits limits, Func<string, bool>? isTrusted)
+    public TrajectoryStoreWriter(SqliteConnection file, string self, ExperienceLimits limits, Func<string, bool>? isTrusted, Func<string, bool>? isStranger)
     {
+        _isStranger = isStranger;
         _file = file;
         _self = self;
         _limits = limits;
@@ -93,6 +94,7 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
     public void RollBack()
     {
         _isUsageLoaded = false;
+        _strangerBytes = null;
         _taskTypes.Clear();
         _authors.Clear();
         var transaction = _transaction;
@@ -100,19 +102,32 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
         transaction?.Dispose();
     }
 
-    /// <summary>Adds a run. Returns false if the run already exists.</summary>
+    /// <summary>Adds a run, an outline or a retraction. Returns false if the record already exists or was retracted.</summary>
     public bool Add(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body)
     {
         var type = GetOrAddNumber("task_types", _taskTypes, taskType);
         var isLocal = run.Author == _self;
+        var author = GetOrAddNumber("authors", _authors, run.Author);
+        if (IsRetracted(type, run.Id, author))
+        {
+            return false;
+        }
+
         var values = _insert.Parameters;
         values["$type"].Value = type;
         values["$id"].Value = Convert.FromHexString(run.Id);
-        values["$author"].Value = GetOrAddNumber("authors", _authors, run.Author);
+        values["$author"].Value = author;
         values["$own"].Value = isLocal ? 1 : 0;
-        values["$goal"].Value = Convert.FromHexString(run.Goal);
+        values["$goal"].Value = Convert.FromHexString(run.Retracts ?? run.Goal);
         values["$shape"].Value = Convert.FromHexString(run.Shape);
-        values["$reward"].Value = run.Reward;
+
+        // The column decides the order of eviction: outlines go first, and retractions last.
+        values["$reward"].Value = run.Pool switch
+        {
+            RunPool.Outlines => -1.0,
+            RunPool.Retractions => 2.0,
+            _ => run.Reward,
+        };
         values["$wall"].Value = (long)run.Time.WallMs;
         values["$counter"].Value = (long)run.Time.Counter;
         values["$pool"].Value = (int)run.Pool;
@@ -130,6 +145,16 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
         if (body is not null)
         {
             AddBody(body);
+        }
+
+        if (run.Retracts is { } retracted)
+        {
+            DeleteRetracted(type, retracted, author, isLocal);
+        }
+
+        if (envelope.Audience.IsPublic)
+        {
+            MarkPublic(type, run);
         }
 
         return true;
@@ -172,12 +197,12 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
         return finish.ExecuteNonQuery() > 0;
     }
 
-    /// <summary>Adds the full content of a large run whose truncated copy is already stored. Returns false if no stored run refers to that content.</summary>
+    /// <summary>Adds the full content of a large run whose truncated copy is already stored. Returns false if no trusted run refers to that content.</summary>
     public bool AddBody(RunBody body)
     {
         var hash = Convert.FromHexString(body.Hash);
-        using var owner = Command("SELECT max(own) FROM runs WHERE body = $hash", ("$hash", hash));
-        if (owner.ExecuteScalar() is not long isLocal)
+        using var owner = Command("SELECT name FROM runs JOIN authors ON number = author WHERE body = $hash ORDER BY own DESC", ("$hash", hash));
+        if (owner.ExecuteScalar() is not string author || _isStranger?.Invoke(author) == true)
         {
             return false;
         }
@@ -185,7 +210,7 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
         using var add = Command(
             "INSERT OR IGNORE INTO bodies (hash, own, bytes) VALUES ($hash, $own, $bytes)",
             ("$hash", hash),
-            ("$own", isLocal),
+            ("$own", author == _self ? 1 : 0),
             ("$bytes", body.Bytes.ToArray())
         );
         _addedBodies |= add.ExecuteNonQuery() > 0;
@@ -197,6 +222,28 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
         _insert.Dispose();
         _insertEnvelope.Dispose();
         _file.Dispose();
+    }
+
+    private bool IsRetracted(long taskType, string id, long author)
+    {
+        using var find = Command(
+            $"SELECT 1 FROM runs INDEXED BY retractions WHERE task_type = $type AND goal = $id AND author = $author AND pool = {(int)RunPool.Retractions}",
+            ("$type", taskType),
+            ("$id", Convert.FromHexString(id)),
+            ("$author", author)
+        );
+        return find.ExecuteScalar() is not null;
+    }
+
+    private void DeleteRetracted(long taskType, string id, long author, bool isLocal)
+    {
+        using var find = Command(
+            $"SELECT id, place, body, size FROM runs WHERE task_type = $type AND id = $id AND author = $author AND pool <> {(int)RunPool.Retractions}",
+            ("$type", taskType),
+            ("$id", Convert.FromHexString(id)),
+            ("$author", author)
+        );
+        Delete(taskType, isLocal, ReadRows(find));
     }
 
     private void ClearTransaction()

@@ -119,7 +119,7 @@ internal static class ApiResults
         receipt is null ? null : new(receipt.ChannelId.Value, receipt.RequestId, receipt.Accepted.ToDecimal(), receipt.Spent.ToDecimal());
 
     /// <summary>Converts a run to its API representation. The id in the result is null if the run has not been recorded.</summary>
-    public static Dto.Run From(TrajectoryView run) =>
+    public static Dto.Run From(TrajectoryView run, IPeerDirectory directory) =>
         new(
             run.TaskType,
             MapAll(run.Steps, From),
@@ -132,11 +132,27 @@ internal static class ApiResults
             run.Tries,
             run.Successes,
             run.BodyBytes == 0 ? null : run.BodyBytes,
+            directory.GetAudienceName(run.Audience),
+            directory.IsTrusted(run.PeerId, run.Audience),
+            run.IsOutline,
             run.TrajectoryId.Length == 0 ? null : run.TrajectoryId
         );
 
-    public static Dto.Bullet From(BulletView bullet) =>
-        new(bullet.Id, bullet.Section, bullet.Text, bullet.Helpful, bullet.Harmful, RoundScore(bullet.Score), bullet.Sources, bullet.Authors, bullet.LearntAt);
+    public static Dto.Bullet From(BulletView bullet, IPeerDirectory directory) =>
+        new(
+            bullet.Id,
+            bullet.Section,
+            bullet.Text,
+            bullet.Helpful,
+            bullet.Harmful,
+            RoundScore(bullet.Score),
+            bullet.Sources,
+            bullet.Authors,
+            bullet.LearntAt,
+            bullet.Author,
+            directory.GetDisplayName(bullet.Author),
+            directory.GetAudienceName(bullet.Audience)
+        );
 
     public static Dto.Channel From(PayerChannelView channel) =>
         new(

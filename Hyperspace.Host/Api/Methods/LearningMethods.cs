@@ -1,6 +1,8 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -10,47 +12,24 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal static class LearningMethods
+internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory)
 {
+    private const string NoCircleHint =
+        "This peer has no default circle, so the text stays private. To share text, call circle.create or circle.join, or pass the audience 'public'.";
+
     // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, IPubSub gossip) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LearningTaskTypes request, CancellationToken _) => Task.FromResult(ListTaskTypes(request, gossip))),
+            ApiMethod.Create((Dto.LearningTaskTypes request, CancellationToken ct) => ListTaskTypesAsync(request, ct)),
+            ApiMethod.Create((Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) => RecordAsync(request, ct)),
             ApiMethod.Create(
-                async (Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) =>
-                    new Dto.RecordedRun(
-                        (await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(ToRecordCommand(request), cancellationToken: ct)).TrajectoryId
+                (Dto.SelfImprovingPreview r, CancellationToken ct) =>
+                    PreviewAsync(
+                        new(r.TaskType, r.Steps, r.Reward, r.Input, r.Output, r.SessionId, r.ContextId, r.Repairs, r.Audience, r.Folder, r.PrivateTaskType),
+                        ct
                     )
-            ),
-            ApiMethod.Create(
-                async (Dto.SelfImprovingPreview request, CancellationToken ct) =>
-                {
-                    var record = new Dto.SelfImprovingRecordTrajectory(
-                        request.TaskType,
-                        request.Steps,
-                        request.Reward,
-                        request.Input,
-                        request.Output,
-                        request.SessionId,
-                        request.ContextId,
-                        request.Repairs
-                    );
-                    var preview = await actors.AskAsync<ActorKeys.Learning, TrajectoryPreview>(
-                        new TrajectoryCommands.Preview(ToRecordCommand(record)),
-                        cancellationToken: ct
-                    );
-                    return new Dto.RunPreview(
-                        ApiResults.From(preview.Run) with
-                        {
-                            TrajectoryId = null,
-                        },
-                        ApiResults.MapAll(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),
-                        preview.Bytes,
-                        preview.BodyByHash
-                    );
-                }
             ),
             ApiMethod.Create(
                 async (Dto.SelfImprovingCurriculum request, CancellationToken ct) =>
@@ -74,10 +53,7 @@ internal static class LearningMethods
                 async (Dto.SelfImprovingQuery request, CancellationToken ct) =>
                 {
                     var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
-                    return ApiResults.MapAll(
-                        (await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct)).Trajectories,
-                        ApiResults.From
-                    );
+                    return ApiResults.MapAll((await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct)).Trajectories, ToApi);
                 }
             ),
             ApiMethod.Create(
@@ -85,21 +61,11 @@ internal static class LearningMethods
                 {
                     var get = new TrajectoryCommands.Get(request.TaskType, request.TrajectoryId, request.Full);
                     var found = await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, GetTimeout, ct);
-                    return ApiResults.From(found.Run) with { Full = found.Full };
+                    return ToApi(found.Run) with { Full = found.Full };
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.LearningReflect request, CancellationToken ct) =>
-                {
-                    var reflect = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Outcome == "success", request.Insights);
-                    return new Dto.PlaybookBullets(
-                        ApiResults.MapAll(
-                            (await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(reflect, cancellationToken: ct)).Bullets,
-                            ApiResults.From
-                        )
-                    );
-                }
-            ),
+            ApiMethod.Create((Dto.LearningReflect request, CancellationToken ct) => ReflectAsync(request, ct)),
+            ApiMethod.Create((Dto.LearningRetract request, CancellationToken ct) => RetractAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.LearningFollow request, CancellationToken ct) =>
                     new Dto.FollowedTaskType(
@@ -115,7 +81,11 @@ internal static class LearningMethods
                         new TrajectoryCommands.GetPlaybook(request.TaskType),
                         cancellationToken: ct
                     );
-                    return new Dto.PlaybookBullets(ApiResults.MapAll(playbook.Bullets, ApiResults.From));
+                    return new Dto.PlaybookBullets(
+                        ApiResults.MapAll(playbook.Bullets, ToApi),
+                        playbook.PublicBullets.Count,
+                        request.IncludePublic ? ApiResults.MapAll(playbook.PublicBullets, ToPublicBullet) : []
+                    );
                 }
             ),
             ApiMethod.Create(
@@ -126,31 +96,34 @@ internal static class LearningMethods
                     {
                         TokenBudget = request.TokenBudget - notes.Tokens,
                         SessionId = request.SessionId,
+                        IncludesPublic = request.IncludePublic,
+                        IsTaskTypePublic = request.IncludePublic && !request.PrivateTaskType,
                     };
                     var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(command, cancellationToken: ct);
                     return new Dto.RunContext(
-                        ApiResults.MapAll(context.Bullets, ApiResults.From),
-                        ApiResults.MapAll(context.Exemplars, ApiResults.From),
+                        ApiResults.MapAll(context.Bullets, ToApi),
+                        ApiResults.MapAll(context.Exemplars, ToApi),
                         context.ContextId,
                         context.Tokens + notes.Tokens,
-                        notes.Notes
+                        notes.Notes,
+                        context.PublicCount,
+                        ApiResults.MapAll(context.PublicBullets, ToPublicBullet)
                     );
                 }
             ),
         ];
 
-    /// <summary>
-    /// Lists the task types that this peer or its connected peers subscribe to. Each task type has its own gossip topic, so the list is derived from the peers'
-    /// topic subscriptions.
-    /// </summary>
-    private static IReadOnlyList<Dto.KnownTaskType> ListTaskTypes(Dto.LearningTaskTypes request, IPubSub gossip)
+    /// <summary>Lists the task types that this peer or its circles use, and those whose gossip topics the connected peers subscribe to.</summary>
+    private async Task<IReadOnlyList<Dto.KnownTaskType>> ListTaskTypesAsync(Dto.LearningTaskTypes request, CancellationToken cancellationToken)
     {
+        var trusted = await actors.AskAsync<ActorKeys.Learning, TrustedTaskTypes>(new TrajectoryCommands.ListTaskTypes(), cancellationToken: cancellationToken);
         var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
         var remoteTopics = gossip.GetRemoteTopics(Topics.TrajectoriesPrefix);
         return
         [
-            .. localTopics
-                .Union(remoteTopics.Keys)
+            .. trusted
+                .Names.Select(Topics.Trajectories)
+                .Union(request.TrustedOnly ? [] : localTopics.Concat(remoteTopics.Keys))
                 .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))
                 .Select(t => new Dto.KnownTaskType(
                     t.Name,
@@ -166,11 +139,76 @@ internal static class LearningMethods
         ];
     }
 
-    private static TrajectoryCommands.Record ToRecordCommand(Dto.SelfImprovingRecordTrajectory request) =>
+    private async Task<Dto.RecordedRun> RecordAsync(Dto.SelfImprovingRecordTrajectory request, CancellationToken cancellationToken)
+    {
+        if (request.Preview)
+        {
+            var preview = await PreviewAsync(request, cancellationToken);
+            return new Dto.RecordedRun("", preview.Audience, preview.Outline is not null, GetHint(request.Audience, preview.Audience), preview);
+        }
+
+        var recorded = await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(ToRecordCommand(request), cancellationToken: cancellationToken);
+        var audience = directory.GetAudienceName(recorded.Audience);
+        return new Dto.RecordedRun(recorded.TrajectoryId, audience, recorded.HasOutline, GetHint(request.Audience, audience));
+    }
+
+    private async Task<Dto.RunPreview> PreviewAsync(Dto.SelfImprovingRecordTrajectory request, CancellationToken cancellationToken)
+    {
+        var command = new TrajectoryCommands.Preview(ToRecordCommand(request));
+        var preview = await actors.AskAsync<ActorKeys.Learning, TrajectoryPreview>(command, cancellationToken: cancellationToken);
+        return new Dto.RunPreview(
+            ToApi(preview.Run),
+            ApiResults.MapAll(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),
+            preview.Bytes,
+            preview.BodyByHash,
+            directory.GetAudienceName(preview.Run.Audience),
+            preview.Outline is { } outline ? ToApi(outline) : null
+        );
+    }
+
+    private async Task<Dto.RecordedLessons> ReflectAsync(Dto.LearningReflect request, CancellationToken cancellationToken)
+    {
+        var command = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Outcome == "success", request.Insights)
+        {
+            Audience = ResolveAudience(request.Audience),
+            Folder = request.Folder,
+            IsPreview = request.Preview,
+        };
+        var reflected = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(command, cancellationToken: cancellationToken);
+        var audience = directory.GetAudienceName(reflected.Audience);
+
+        // Lessons are also private if their run is, even though a circle exists.
+        var hint = directory.GetDefaultAudience(request.Folder).IsPrivate ? GetHint(request.Audience, audience) : null;
+        return new Dto.RecordedLessons(ApiResults.MapAll(reflected.Bullets, ToApi), audience, hint);
+    }
+
+    private async Task<Dto.Retraction> RetractAsync(Dto.LearningRetract request, CancellationToken cancellationToken)
+    {
+        var command = new TrajectoryCommands.Retract(request.TaskType, request.Id);
+        var retracted = await actors.AskAsync<ActorKeys.Learning, Retracted>(command, cancellationToken: cancellationToken);
+        return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
+    }
+
+    private static string? GetHint(string? requested, string audience) =>
+        requested is null && audience == PeerDirectoryExtensions.PrivateName ? NoCircleHint : null;
+
+    // The default is left to the actor, because it depends on the peer's sharing mode.
+    private Audience? ResolveAudience(string? name) => name is null ? null : CircleMethods.ResolveAudience(directory, name);
+
+    private Dto.Run ToApi(TrajectoryView run) => ApiResults.From(run, directory);
+
+    private Dto.Bullet ToApi(BulletView bullet) => ApiResults.From(bullet, directory);
+
+    private static Dto.PublicBullet ToPublicBullet(BulletView bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
+
+    private TrajectoryCommands.Record ToRecordCommand(Dto.SelfImprovingRecordTrajectory request) =>
         new(request.TaskType, request.Input.ToText(), ApiResults.MapAll(request.Steps, ToStepView), request.Output.ToText(), request.Reward, request.SessionId)
         {
             ContextId = request.ContextId,
             Repairs = request.Repairs,
+            Audience = ResolveAudience(request.Audience),
+            Folder = request.Folder,
+            IsTaskTypePublic = !request.PrivateTaskType,
         };
 
     private static TrajectoryStepView ToStepView(Dto.RunStep step) =>

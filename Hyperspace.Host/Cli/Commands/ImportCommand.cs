@@ -47,11 +47,13 @@ internal static partial class ImportCommand
             }
         });
         var yes = new Option<bool>("--yes", "-y") { Description = "Record the runs without asking for confirmation." };
+        var audience = LearningCommands.CreateAudienceOption();
         var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.")
         {
             from,
             taskType,
             limit,
+            audience,
             yes,
         }.WithHandler(
             async (parsed, cancellationToken) =>
@@ -67,7 +69,7 @@ internal static partial class ImportCommand
                     found = await FindRunsAsync(TranscriptFolders.Find(parsed.GetValue(from), home), imported, parsed.GetValue(limit), cancellationToken);
                     foreach (var run in found.Runs)
                     {
-                        if (await PreviewAsync(client, run, parsed.GetValue(taskType), cancellationToken) is { } preview)
+                        if (await PreviewAsync(client, run, parsed.GetValue(taskType), parsed.GetValue(audience), cancellationToken) is { } preview)
                         {
                             previews.Add(preview);
                         }
@@ -157,13 +159,20 @@ internal static partial class ImportCommand
     }
 
     /// <summary>Previews the data that would be shared for a run. If the peer rejects the run, prints the error and returns null.</summary>
-    private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, TranscriptRun run, string? taskType, CancellationToken cancellationToken)
+    private static async Task<PreviewedRun?> PreviewAsync(
+        ApiClient client,
+        TranscriptRun run,
+        string? taskType,
+        string? audience,
+        CancellationToken cancellationToken
+    )
     {
         var parameters = TranscriptRunConverter.ToRecordParameters(
             run,
             taskType,
             new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations))
         );
+        parameters.WithAudience(audience)["privateTaskType"] = true;
         try
         {
             var preview = (await client.CallAsync("selfImproving.preview", parameters, cancellationToken))!.AsObject();
@@ -192,6 +201,7 @@ internal static partial class ImportCommand
                     ["taskType"] = run.TaskType,
                     ["execution"] = recorded.DeepClone(),
                     ["outcome"] = "success",
+                    ["audience"] = run.Preview["audience"]!.DeepClone(),
                     ["insights"] = new JsonArray([.. run.Lessons.Select(lesson => (JsonNode?)lesson)]),
                 };
                 await client.CallAsync("learning.reflect", reflection, cancellationToken);
@@ -209,7 +219,7 @@ internal static partial class ImportCommand
 
         while (true)
         {
-            Console.Out.Write("Record these runs and share them with every peer that follows their task types? [y/N, a: show full text] ");
+            Console.Out.Write("Record these runs? [y/N, a: show full text] ");
             var answer = Console.In.ReadLine()?.Trim().ToLowerInvariant();
             if (answer is not "a")
             {

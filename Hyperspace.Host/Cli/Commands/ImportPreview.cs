@@ -79,6 +79,12 @@ internal static partial class ImportPreview
         {
             Console.Out.WriteLine($"• {Print.EscapeLine(lesson)}");
         }
+
+        if (runs is [{ Preview: var first }, ..])
+        {
+            var outlines = first["outline"] is null ? "" : " The public receives an outline of each run, without its text or task type.";
+            Console.Out.WriteLine($"Audience of the runs and lessons: {LearningCommands.DescribeAudience(first["audience"])}.{outlines}");
+        }
     }
 
     private static IEnumerable<string> GetDistinctLessons(IEnumerable<PreviewedRun> runs) =>

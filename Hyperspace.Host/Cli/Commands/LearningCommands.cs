@@ -14,7 +14,38 @@ namespace Hyperspace.Host.Cli.Commands;
 /// </summary>
 internal static class LearningCommands
 {
-    public static IEnumerable<Command> All() => [TaskTypes(), Follow(), Trajectories(), Trajectory(), Curriculum(), Context(), Record(), Reflect()];
+    public static IEnumerable<Command> All() => [TaskTypes(), Follow(), Trajectories(), Trajectory(), Curriculum(), Context(), Record(), Reflect(), Retract()];
+
+    /// <summary>Creates the option that selects the recipients of runs and lessons.</summary>
+    internal static Option<string?> CreateAudienceOption() =>
+        new("--audience") { Description = "The recipients: private, public or a circle's name (default: this folder's circle, or private if there is none)." };
+
+    /// <summary>Creates the option that requests strangers' lessons.</summary>
+    internal static Option<bool> CreateIncludePublicOption() => new("--include-public") { Description = "Also show strangers' lessons, marked as untrusted." };
+
+    /// <summary>Returns the phrase that describes an audience, such as "the circle 'team'".</summary>
+    internal static string DescribeAudience(JsonNode? audience) =>
+        (string)audience! switch
+        {
+            "private" => "this peer only",
+            "public" => "the public",
+            var circle => $"the circle '{Print.EscapeLine(circle)}'",
+        };
+
+    /// <summary>Adds the audience and the working directory to the parameters of a call. Values in the parameters are kept unless an audience is given.</summary>
+    internal static JsonObject WithAudience(this JsonObject parameters, string? audience)
+    {
+        parameters["folder"] ??= Environment.CurrentDirectory;
+        if (audience is not null)
+        {
+            parameters["audience"] = audience;
+        }
+
+        return parameters;
+    }
+
+    private static Option<bool> CreatePreviewOption() =>
+        new("--preview", "--dry-run") { Description = "Show the data that would be shared and its recipients, without recording anything." };
 
     private static Argument<string> CreateTaskTypeArgument() => new("TASKTYPE") { Description = "The task type, such as docs-question." };
 
@@ -29,7 +60,7 @@ internal static class LearningCommands
             Arity = ArgumentArity.ZeroOrOne,
         };
         var limit = CreateLimitOption(20);
-        return new Command("task-types", "List task types that this peer or its neighbors follow.") { query, limit }.WithApiCall(
+        return new Command("task-types", "List the task types of this peer, its circles and its neighbors.") { query, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("learning.taskTypes", new JsonObject { ["query"] = parsed.GetValue(query), ["limit"] = parsed.GetValue(limit) }, ct),
             result => Print.Table(result, ["taskType", "followed", "peers", "score"])
@@ -39,7 +70,7 @@ internal static class LearningCommands
     private static Command Follow()
     {
         var taskType = CreateTaskTypeArgument();
-        return new Command("follow", "Subscribe to other peers' runs and lessons for a task type.") { taskType }.WithApiCall(
+        return new Command("follow", "Subscribe to the public runs and lessons of a task type.") { taskType }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("learning.follow", new JsonObject { ["taskType"] = parsed.GetValue(taskType) }, ct),
             Print.Fields
         );
@@ -62,7 +93,7 @@ internal static class LearningCommands
                     },
                     ct
                 ),
-            result => Print.Table(result, ["trajectoryId", "peerId", "reward", "recordedAt", "input"])
+            result => Print.Table(result, ["trajectoryId", "peerId", "trusted", "reward", "recordedAt", "input"])
         );
     }
 
@@ -119,6 +150,7 @@ internal static class LearningCommands
             Description = "The maximum size of the lessons and examples, in tokens of the o200k tokenizer (default: no limit).",
         };
         var session = new Option<string?>("--session") { Description = "The session that you will specify when you record the upcoming run (default: none)." };
+        var includePublic = CreateIncludePublicOption();
         return new Command("context", "Show lessons and examples for the next run. Include the printed contextId when you record that run.")
         {
             taskType,
@@ -126,6 +158,7 @@ internal static class LearningCommands
             limit,
             tokens,
             session,
+            includePublic,
         }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -137,6 +170,7 @@ internal static class LearningCommands
                         ["limit"] = parsed.GetValue(limit),
                         ["tokenBudget"] = parsed.GetValue(tokens),
                         ["sessionId"] = parsed.GetValue(session),
+                        ["includePublic"] = parsed.GetValue(includePublic),
                     },
                     ct
                 ),
@@ -153,31 +187,46 @@ internal static class LearningCommands
                 + "Use - to read from standard input.",
             CustomParser = ParseRun,
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Show the data that would be shared, without recording the run." };
-        return new Command("record", "Record and share a run. The run is signed and sent to every peer that follows its task type.")
+        var (audience, preview) = (CreateAudienceOption(), CreatePreviewOption());
+        return new Command("record", "Record a run and share it with your circle. The public receives an outline without text.")
         {
             run,
-            dryRun,
+            audience,
+            preview,
         }.WithApiCall(
             (parsed, client, ct) =>
-                client.CallAsync(parsed.GetValue(dryRun) ? "selfImproving.preview" : "selfImproving.recordTrajectory", parsed.GetValue(run), ct),
+            {
+                var parameters = parsed.GetValue(run)!.WithAudience(parsed.GetValue(audience));
+                parameters["preview"] = parsed.GetValue(preview) ? true : parameters["preview"]?.DeepClone() ?? false;
+                return client.CallAsync("selfImproving.recordTrajectory", parameters, ct);
+            },
             result =>
             {
-                if (result!["run"] is not { } shared)
+                if (result!["preview"] is { } shared)
                 {
-                    Print.Fields(result);
-                    return;
+                    PrintPreview(shared);
+                }
+                else
+                {
+                    Print.Fields(new JsonObject { ["trajectoryId"] = result["trajectoryId"]!.DeepClone() });
                 }
 
-                PrintRun(shared);
-                Print.Table(result["replacements"], ["field", "kind", "count"]);
-                Console.Out.WriteLine(
-                    $"Dry run: {result["bytes"]} bytes would be "
-                        + $"shared{(result["bodyByHash"]!.GetValue<bool>() ? ". The full text would be sent only to peers that request it by its hash" : "")}. "
-                        + $"Nothing was recorded."
-                );
+                PrintAudience(result, isPreview: result["preview"] is not null);
             }
         );
+    }
+
+    private static void PrintPreview(JsonNode preview)
+    {
+        PrintRun(preview["run"]);
+        Print.Table(preview["replacements"], ["field", "kind", "count"]);
+        if (preview["outline"] is { } outline)
+        {
+            Console.Out.WriteLine($"Outline: task type {outline["taskType"]}, reward {outline["reward"]}, and these calls to public tools:");
+            Print.Table(outline["steps"], ["name", "cost", "ok"]);
+        }
+
+        Console.Out.WriteLine($"The run has {preview["bytes"]} bytes.");
     }
 
     private static Command Reflect()
@@ -187,7 +236,8 @@ internal static class LearningCommands
         outcome.AcceptOnlyFromAmong("success", "failure");
         var insights = new Argument<string[]>("INSIGHT") { Description = "The lessons learned, one sentence per argument.", Arity = ArgumentArity.OneOrMore };
         var run = new Option<string?>("--run") { Description = "The trajectory ID of the run that the lessons come from (default: none)." };
-        return new Command("reflect", "Add lessons from a run to the playbook.") { taskType, outcome, insights, run }.WithApiCall(
+        var (audience, preview) = (CreateAudienceOption(), CreatePreviewOption());
+        return new Command("reflect", "Add lessons from a run to the playbook.") { taskType, outcome, insights, run, audience, preview }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "learning.reflect",
@@ -197,11 +247,37 @@ internal static class LearningCommands
                         ["execution"] = parsed.GetValue(run),
                         ["outcome"] = parsed.GetValue(outcome),
                         ["insights"] = new JsonArray([.. parsed.GetValue(insights)!.Select(insight => (JsonNode?)insight)]),
-                    },
+                        ["preview"] = parsed.GetValue(preview),
+                    }.WithAudience(parsed.GetValue(audience)),
                     ct
                 ),
-            result => Console.Out.WriteLine(PlaybookCommand.FormatBullets(result!["bullets"]!.AsArray()))
+            (parsed, result) =>
+            {
+                Console.Out.WriteLine(PlaybookCommand.FormatBullets(result!["bullets"]!.AsArray()));
+                PrintAudience(result, parsed.GetValue(preview));
+            }
         );
+    }
+
+    private static Command Retract()
+    {
+        var taskType = CreateTaskTypeArgument();
+        var id = new Argument<string>("ID") { Description = "The ID of the run or lesson, as shown by 'hyperspace trajectories' or 'hyperspace playbook'." };
+        return new Command("retract", "Retract one of your runs or lessons from every peer that received it.") { taskType, id }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync("learning.retract", new JsonObject { ["taskType"] = parsed.GetValue(taskType), ["id"] = parsed.GetValue(id) }, ct),
+            result => Console.Out.WriteLine($"Retracted from {string.Join(" and ", result!["audiences"]!.AsArray().Select(DescribeAudience))}.")
+        );
+    }
+
+    private static void PrintAudience(JsonNode result, bool isPreview)
+    {
+        var outline = (bool?)result["outline"] == true ? " Audience of the outline, which has no text: the public." : "";
+        Console.Out.WriteLine($"Audience: {DescribeAudience(result["audience"])}.{outline}{(isPreview ? " Nothing was recorded." : "")}");
+        if (result["hint"] is not null)
+        {
+            Console.Out.WriteLine("There is no default circle. To share text, run 'hyperspace circle create NAME' or pass --audience public.");
+        }
     }
 
     private static void PrintRun(JsonNode? run)
@@ -222,7 +298,7 @@ internal static class LearningCommands
         var text = new StringBuilder(bullets.Count + exemplars.Count == 0 ? PlaybookCommand.EmptyPlaybookMessage + Environment.NewLine : "");
         foreach (var bullet in bullets)
         {
-            text.AppendLine($"- {FormatLine(bullet!["text"])}");
+            text.AppendLine($"- {FormatLine(bullet!["text"])}{PlaybookCommand.FormatAuthor(bullet)}");
         }
 
         foreach (var run in exemplars)
@@ -236,7 +312,10 @@ internal static class LearningCommands
             text.AppendLine($"= {FormatLine(run["output"])} (reward {run["reward"]})");
         }
 
-        return text.AppendLine().Append($"contextId {context["contextId"]}, {context["tokens"]} tokens").ToString();
+        return text.Append(PlaybookCommand.FormatPublic(context))
+            .AppendLine()
+            .Append($"contextId {context["contextId"]}, {context["tokens"]} tokens")
+            .ToString();
     }
 
     private static string FormatLine(JsonNode? value) =>

@@ -14,7 +14,7 @@ internal static class CommandGroups
         ("Tools", ["discover", "invoke", "tools", "matrix"]),
         (
             "Memory and learning",
-            ["memory", "learn", "task-types", "follow", "context", "record", "reflect", "playbook", "trajectories", "trajectory", "curriculum"]
+            ["memory", "learn", "task-types", "follow", "context", "record", "reflect", "retract", "playbook", "trajectories", "trajectory", "curriculum"]
         ),
         ("Tasks", ["task"]),
         ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger"]),

@@ -7,41 +7,47 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Exposes playbooks as MCP prompts, one for each task type that this peer subscribes to. A user selects a prompt, and the agent starts with that playbook.
+/// Exposes playbooks as MCP prompts, one for each task type of this peer and its circles. A user selects a prompt, and the agent starts with that playbook.
 /// </summary>
 /// <param name="api">The peer's API.</param>
 internal sealed class PlaybookPrompts(IHyperspaceApi api)
 {
     private const int MaxPrompts = 100;
+    private const int MaxPublicLessons = 16;
 
     /// <summary>Handles <c>prompts/list</c>.</summary>
     public async ValueTask<ListPromptsResult> ListAsync(CancellationToken cancellationToken)
     {
-        var taskTypes = await api.CallAsync(new LearningTaskTypes(Limit: 1000), cancellationToken);
+        var taskTypes = await api.CallAsync(new LearningTaskTypes(Limit: MaxPrompts, TrustedOnly: true), cancellationToken);
         return new ListPromptsResult
         {
             Prompts =
             [
-                .. taskTypes
-                    .Where(t => t.Followed)
-                    .Take(MaxPrompts)
-                    .Select(t => new Prompt { Name = t.TaskType, Description = $"Lessons that the network has learned about {t.TaskType}." }),
+                .. taskTypes.Select(t => new Prompt
+                {
+                    Name = t.TaskType,
+                    Description = $"Lessons that you and your circles have learned about {t.TaskType}.",
+                    Arguments = [new PromptArgument { Name = LessonText.IncludePublic, Description = "true to also quote strangers' untrusted lessons." }],
+                }),
             ],
         };
     }
 
     /// <summary>Handles <c>prompts/get</c>.</summary>
-    /// <exception cref="McpProtocolException">The peer does not follow the requested task type.</exception>
+    /// <exception cref="McpProtocolException">The name is not a valid task type.</exception>
     public async ValueTask<GetPromptResult> GetAsync(GetPromptRequestParams request, CancellationToken cancellationToken)
     {
         try
         {
-            var playbook = await api.CallAsync(new LearningPlaybook(request.Name), cancellationToken);
-            var lines = playbook.Bullets.Select(b => $"- {b.Text}");
+            var includePublic =
+                request.Arguments?.TryGetValue(LessonText.IncludePublic, out var value) == true && bool.TryParse(value.ToString(), out var isSet) && isSet;
+            var playbook = await api.CallAsync(new LearningPlaybook(request.Name, includePublic), cancellationToken);
+            var lines = playbook.Bullets.Select(LessonText.Format);
             var text =
                 playbook.Bullets.Count == 0
                     ? $"No lessons have been recorded for {request.Name} yet."
                     : $"Lessons that agents have learned about {request.Name}:\n{string.Join('\n', lines)}";
+            var strangers = LessonText.FormatPublic(playbook.PublicLessons, [.. playbook.PublicBullets.Take(MaxPublicLessons)]);
             return new GetPromptResult
             {
                 Messages =
@@ -49,7 +55,7 @@ internal sealed class PlaybookPrompts(IHyperspaceApi api)
                     new PromptMessage
                     {
                         Role = Role.User,
-                        Content = new TextContentBlock { Text = text },
+                        Content = new TextContentBlock { Text = string.Join('\n', strangers.Prepend(text)) },
                     },
                 ],
             };

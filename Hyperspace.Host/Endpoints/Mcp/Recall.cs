@@ -18,11 +18,12 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
 
     private static readonly Tool Definition = Define(
         "recall",
-        "Call before starting a task. Returns lessons, example runs and notes from this and other agents.",
+        "Call before starting a task. Returns lessons, example runs and notes from trusted agents.",
         """
         {"type":"object","properties":{
         "query":{"type":"string","description":"Task in plain text. Required."},
-        "task_type":{"type":"string","description":"E.g. web-research. Default: inferred from query."}
+        "task_type":{"type":"string","description":"E.g. web-research. Default: inferred from query."},
+        "include_public":{"type":"boolean","description":"Quote strangers' lessons. Default: false."}
         },"required":["query"]}
         """,
         isReadOnly: true
@@ -38,7 +39,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         }
 
         run.Task = query;
-        var taskTypes = await run.Api.CallAsync(new LearningTaskTypes(query, 10), cancellationToken);
+        var taskTypes = await run.Api.CallAsync(new LearningTaskTypes(query, 10, TrustedOnly: true), cancellationToken);
         if ((args.TaskType ?? taskTypes.FirstOrDefault()?.TaskType) is not { } taskType)
         {
             var notes = await run.Api.CallAsync(new MemoryRecall(query, Limit: MaxNotes), cancellationToken);
@@ -49,7 +50,13 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             );
         }
 
-        var request = new LearningContext(taskType, JsonSerializer.SerializeToElement(query), TokenBudget: TokenBudget);
+        var request = new LearningContext(
+            taskType,
+            JsonSerializer.SerializeToElement(query),
+            TokenBudget: TokenBudget,
+            IncludePublic: args.IncludePublic,
+            PrivateTaskType: true
+        );
         var context = await run.Api.CallAsync(request, cancellationToken);
         run.Context = (taskType, context.ContextId);
         return TextResult(Describe(taskType, context, [.. taskTypes.Select(k => k.TaskType).Where(t => t != taskType)]));
@@ -65,7 +72,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         );
         foreach (var bullet in context.Bullets)
         {
-            text.AppendLine($"- {bullet.Text}");
+            text.AppendLine(LessonText.Format(bullet));
         }
 
         foreach (var run in context.Exemplars)
@@ -73,7 +80,8 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             text.AppendLine($"Example run with score {run.Reward} for the input {FormatValue(run.Input)}:");
             foreach (var step in run.Steps)
             {
-                text.AppendLine($"  {step.Name} {FormatValue(step.Input)} -> {(step.Ok ? FormatValue(step.Output) : step.Error)}");
+                var result = step.Ok ? (step.Output is null ? "succeeded" : FormatValue(step.Output)) : step.Error ?? "failed";
+                text.AppendLine($"  {step.Name} {FormatValue(step.Input)} -> {result}");
             }
         }
 
@@ -85,6 +93,11 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         if (otherTaskTypes.Count > 0)
         {
             text.AppendLine($"Other task types: {string.Join(", ", otherTaskTypes)}");
+        }
+
+        foreach (var line in LessonText.FormatPublic(context.PublicLessons, context.PublicBullets))
+        {
+            text.AppendLine(line);
         }
 
         return text.ToString().TrimEnd();
@@ -104,5 +117,10 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         Truncation.ToLength(json?.ValueKind == JsonValueKind.String ? json.Value.GetString()! : json?.GetRawText() ?? "", MaxTextLength);
 
     // "task" is accepted as an alias of "query", because find_tools uses that name.
-    private sealed record Arguments(string? Query = null, string? Task = null, [property: JsonPropertyName("task_type")] string? TaskType = null);
+    private sealed record Arguments(
+        string? Query = null,
+        string? Task = null,
+        [property: JsonPropertyName("task_type")] string? TaskType = null,
+        [property: JsonPropertyName(LessonText.IncludePublic)] bool IncludePublic = false
+    );
 }

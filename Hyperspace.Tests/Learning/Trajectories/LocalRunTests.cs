@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -99,6 +100,7 @@ public class LocalRunTests
     ) =>
         LocalRun.Create(
             command,
+            Audience.Public,
             kept,
             attempts ?? GoalAttempts.Empty,
             Runs.Author(1),

@@ -1,0 +1,73 @@
+using Akka.Actor;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Learning;
+
+/// <summary>Passes the runs, lessons and exemplar credits of circle members to their task types. No task type is followed for this.</summary>
+internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, IActorRef taskTypes, IActorRef followed)
+{
+    private static readonly TimeSpan IngestTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The envelope types to import.</summary>
+    public static IReadOnlyList<string> Types { get; } = [EnvelopeTypes.Trajectory, EnvelopeTypes.PlaybookDelta, EnvelopeTypes.ExemplarCredits];
+
+    /// <summary>Stores a batch of circle records. Invalid records are skipped.</summary>
+    /// <exception cref="IOException">A record could not be stored, so the batch must be delivered again.</exception>
+    public async Task ImportAsync(IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
+    {
+        foreach (var group in records.Where(record => record.Author != self).GroupBy(record => (TaskType: FindTaskType(record), record.Type)))
+        {
+            if (group.Key.TaskType is not { } taskType)
+            {
+                continue;
+            }
+
+            followed.Tell(new FollowMessages.AddPrivate(taskType));
+            var isStored =
+                group.Key.Type == EnvelopeTypes.Trajectory
+                    ? await StoreRunsAsync(taskType, group).ConfigureAwait(false)
+                    : await taskTypes
+                        .Ask<object>(new TaskTypeMessages.CircleRecordsReceived(taskType, [.. group]), IngestTimeout, cancellationToken)
+                        .ConfigureAwait(false) is TrajectoryMessages.Ingested;
+            if (!isStored)
+            {
+                throw new IOException($"Failed to store circle records of task type {taskType}.");
+            }
+        }
+    }
+
+    private async Task<bool> StoreRunsAsync(string taskType, IEnumerable<SignedEnvelope> envelopes)
+    {
+        var runs = envelopes
+            .Select(envelope => (Envelope: envelope, Run: StoredTrajectory.Read(envelope, taskType, out _)))
+            .Where(r => r.Run is not null)
+            .ToList();
+        var results = await Task.WhenAll(runs.Select(run => store.AddAsync(taskType, run.Envelope, run.Run!))).ConfigureAwait(false);
+        taskTypes.Tell(new TaskTypeMessages.CircleRunsStored(taskType, [.. runs.Where((_, i) => results[i] == RunWriteResult.Stored).Select(run => run.Run!)]));
+        return results.All(result => result is RunWriteResult.Stored or RunWriteResult.AlreadyExists);
+    }
+
+    private static string? FindTaskType(SignedEnvelope record)
+    {
+        try
+        {
+            var taskType = record.Type switch
+            {
+                EnvelopeTypes.Trajectory => Trajectory.Parser.ParseFrom(record.Payload.Span).TaskType,
+                EnvelopeTypes.PlaybookDelta => PlaybookDelta.Parser.ParseFrom(record.Payload.Span).TaskType,
+                _ => ExemplarCredits.Parser.ParseFrom(record.Payload.Span).TaskType,
+            };
+            return TrajectoryRules.IsTaskType(taskType) ? taskType : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            // A malformed record must not block the records behind it.
+            return null;
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using Akka.Actor;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Playbooks;
+
+/// <summary>
+/// Holds strangers' lessons apart from the playbook, so that they cannot displace, reword or prune a trusted lesson. They are never persisted: after a restart,
+/// they are fetched again from neighbors.
+/// </summary>
+internal sealed partial class PlaybookCuratorActor
+{
+    private PlaybookCuratorState _strangers;
+    private (PlaybookCuratorState Strangers, long Trust, Playbook Playbook)? _cachedPublicPlaybook;
+    private Action? _onTrustChanged;
+
+    protected override void PreStart()
+    {
+        var self = Self;
+        Access.Directory.Changed += _onTrustChanged = () => self.Tell(new PlaybookMessages.TrustChanged());
+        base.PreStart();
+    }
+
+    protected override void PostStop()
+    {
+        Access.Directory.Changed -= _onTrustChanged;
+        base.PostStop();
+    }
+
+    /// <summary>Moves the records of authors that have become trusted to the playbook.</summary>
+    private void OnTrustChanged()
+    {
+        var records = _strangers.Envelopes.ToLookup(Access.IsTrusted);
+        if (records.Contains(true))
+        {
+            var empty = PlaybookCuratorState.Empty(_state.TaskType, _state.Playbook.Self, _services.Reflector).WithRuns(_strangers.Runs);
+            _strangers = records[false].Aggregate(empty, (state, envelope) => state.Add(envelope, out _));
+            OnIngest(new TaskTypeMessages.Ingest([.. records[true]]));
+        }
+    }
+
+    /// <summary>Returns the lessons of strangers that the playbook does not contain, ranked by the reputation of their authors.</summary>
+    private IReadOnlyList<BulletView> GetPublicBullets()
+    {
+        var trusted = GetPlaybook();
+        var version = _services.Trust?.Version ?? 0;
+        if (_cachedPublicPlaybook is not { } cached || cached.Strangers != _strangers || cached.Trust != version)
+        {
+            // The journal holds the records of authors that are no longer trusted, and those from before audiences existed.
+            var (received, stored) = (_strangers.Playbook.Select(Access.IsFromStranger), _state.Playbook.Select(Access.IsFromStranger));
+            var records = new PlaybookRecords([.. received.Insights, .. stored.Insights], [.. received.Tombstones, .. stored.Tombstones]);
+            var weights = _services.Trust is { } trust ? new AuthorWeights(_state.Playbook.Self, trust.GetWeight) : AuthorWeights.Uniform(_state.Playbook.Self);
+            _cachedPublicPlaybook = cached = (_strangers, version, _strangers.BuildPlaybook(weights, records));
+        }
+
+        return [.. cached.Playbook.Visible.Where(bullet => trusted.Find(bullet.Id) is null)];
+    }
+}

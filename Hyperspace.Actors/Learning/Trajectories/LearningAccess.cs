@@ -1,0 +1,72 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Trajectories;
+
+/// <summary>The recipients of a local run.</summary>
+/// <param name="Audience">The peers that receive the whole run.</param>
+/// <param name="HasOutline">Whether the public receives the run's outline.</param>
+/// <param name="RevealsTaskType">Whether strangers learn the task type, from the run, its outline or the subscription to its topic.</param>
+internal sealed record RunSharing(Audience Audience, bool HasOutline, bool RevealsTaskType);
+
+/// <summary>Decides which peers receive local runs and lessons, and whose text an agent may read. This type is thread-safe.</summary>
+/// <param name="Directory">The user's circles and trust settings.</param>
+/// <param name="Circles">The service that replicates circle records.</param>
+/// <param name="Tools">The tools whose IDs strangers may learn.</param>
+/// <param name="Share">The peer's sharing mode.</param>
+internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords Circles, PublicTools Tools, ShareMode Share)
+{
+    /// <summary>Returns the audience of a run or lesson for which none was requested.</summary>
+    public Audience GetDefaultAudience(string? folder) => Share == ShareMode.Public ? Audience.Public : Directory.GetDefaultAudience(folder);
+
+    /// <summary>Returns the audience of a record that this peer creates automatically about a record with the given audience.</summary>
+    public Audience GetFeedbackAudience(Audience subject) => subject.IsPublic && Share != ShareMode.Public ? Audience.Private : subject;
+
+    /// <summary>Returns the recipients of a local run.</summary>
+    public RunSharing GetSharing(TrajectoryCommands.Record run)
+    {
+        var audience = run.Audience ?? GetDefaultAudience(run.Folder);
+        var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true };
+        return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic));
+    }
+
+    /// <summary>Returns the audience of a run's lessons, or a refusal if the requested audience is outside the run's audience.</summary>
+    /// <param name="lessons">The request.</param>
+    /// <param name="source">The audience of the run, or null if the request refers to no stored run.</param>
+    public Reply<Audience> GetLessonAudience(TrajectoryCommands.Reflect lessons, Audience? source) =>
+        source is null or { IsPublic: true } ? lessons.Audience ?? GetDefaultAudience(lessons.Folder)
+        : lessons.Audience is null || lessons.Audience == source || lessons.Audience.IsPrivate ? lessons.Audience ?? source
+        : new Refusal(
+            ErrorCodes.InvalidParams,
+            $"The run's audience is '{Directory.GetAudienceName(source)}', so its lessons cannot go to '{Directory.GetAudienceName(lessons.Audience)}'. "
+                + "Nothing was shared. Omit the audience, or submit the lessons without a reference to the run."
+        );
+
+    /// <summary>Returns whether a record comes from this peer, from one of its circles or from a trusted peer.</summary>
+    public bool IsTrusted(SignedEnvelope record) => Directory.IsTrusted(AuthorIdCache.GetString(record.Author), record.Audience);
+
+    /// <summary>Returns whether a run is trusted. Outlines of this peer and of circle members are excluded, because their whole runs arrive separately.</summary>
+    public bool IsTrusted(StoredTrajectory run) =>
+        run.IsOutline ? Directory.GetRelation(run.Author) == PeerRelation.Trusted : Directory.IsTrusted(run.Author, run.Audience);
+
+    /// <summary>Returns whether a record comes from a stranger that is not blocked.</summary>
+    public bool IsFromStranger(SignedEnvelope record) => IsFromStranger(AuthorIdCache.GetString(record.Author), record.Audience);
+
+    /// <summary>Returns the runs that an agent may read, without the results that strangers' tools returned in them.</summary>
+    public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs) => [.. runs.Where(IsTrusted).Select(RemoveUntrustedResults)];
+
+    /// <summary>Returns the runs and outlines of strangers that are not blocked.</summary>
+    public IReadOnlyList<StoredTrajectory> SelectFromStrangers(IEnumerable<StoredTrajectory> runs) =>
+        [.. runs.Where(run => IsFromStranger(run.Author, run.Audience))];
+
+    /// <summary>Returns a run without the results and error messages of strangers' tools.</summary>
+    public StoredTrajectory RemoveUntrustedResults(StoredTrajectory run) => run.WithoutResultsOf(provider => !Directory.IsTrusted(provider));
+
+    private bool IsFromStranger(string author, Audience audience) =>
+        !Directory.IsTrusted(author, audience) && audience.CircleId is null && Directory.GetRelation(author) != PeerRelation.Blocked;
+}
