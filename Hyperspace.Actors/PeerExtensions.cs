@@ -84,16 +84,14 @@ public static class PeerExtensions
                 .WithFetch()
                 .WithLedger()
                 .WithReputation()
-                .WithReplicatedSets(
-                    registry =>
-                        [
-                            Ratings.CreateReplicatedSet(registry.Get<ActorKeys.Reputation>()),
-                            // A light peer does not need other peers' settlements.
-                            .. options.Profile == PeerProfile.Light
-                                ? []
-                                : (ReplicatedSet[])[SettlementRecords.CreateReplicatedSet(registry.Get<ActorKeys.Ledger>())],
-                        ],
-                    resolver => author => resolver.GetService<ITrust>().GetWeight(author) > 0
+                .WithReplicatedSets(registry =>
+                    [
+                        Ratings.CreateReplicatedSet(registry.Get<ActorKeys.Reputation>()),
+                        // A light peer does not need other peers' settlements.
+                        .. options.Profile == PeerProfile.Light
+                            ? []
+                            : (ReplicatedSet[])[SettlementRecords.CreateReplicatedSet(registry.Get<ActorKeys.Ledger>())],
+                    ]
                 )
                 .WithMatrix()
                 .WithTools()

@@ -74,6 +74,10 @@ public static class PeerDirectoryExtensions
     public static CircleInfo? FindCircle(this IPeerDirectory directory, Audience audience) =>
         audience.CircleId is { } id ? directory.Circles.FirstOrDefault(circle => circle.Id == id) : null;
 
+    /// <summary>Returns the audience for records of payments with another peer: the first common circle, or the public if there is none.</summary>
+    public static Audience GetPaymentAudience(this IPeerDirectory directory, string peerId) =>
+        directory.Circles.FirstOrDefault(circle => circle.Members.Contains(peerId))?.Audience ?? Audience.Public;
+
     /// <summary>Resolves the <c>audience</c> parameter of a request.</summary>
     /// <param name="directory">The directory.</param>
     /// <param name="name"><c>private</c>, <c>public</c>, a circle's name, or null for the default audience.</param>

@@ -26,6 +26,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 {
     // Outcomes are batched for this long, then published as one delta.
     private static readonly TimeSpan PublishDelay = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan MergeTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan FullWarningInterval = TimeSpan.FromMinutes(10);
 
@@ -45,6 +46,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private readonly IActorRef _embedder = ActorRefs.Nobody;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<string> _unpublished = new(StringComparer.Ordinal);
+    private readonly Action _onDirectoryChanged;
+    private IDisposable? _circleRecords;
     private DateTimeOffset _lastFullWarning = DateTimeOffset.MinValue;
     private long _validationSecond;
     private int _validations;
@@ -68,7 +71,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         try
         {
             store.AttachDatabase(services.RowWriterFactory);
-            _state = new MatrixState(store, _localPeerId, services.Trust);
+            _state = new MatrixState(store, _localPeerId, services.Trust, directory: services.Directory);
         }
         catch
         {
@@ -78,6 +81,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var self = Self;
+        _onDirectoryChanged = () => self.Tell(Tick.DirectoryChanged);
         _commits = new GroupCommit(store, () => self.Tell(Tick.Commit), WriteFailedRefusal);
         if (services.Embedder is { } model)
         {
@@ -114,6 +118,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixCommands.Observe>(OnObserve);
         Receive<MatrixMessages.Offered>(OnOffered);
         Receive<GossipReceived>(OnGossip);
+        Receive<CircleDeltas>(OnCircleDeltas);
         Receive<GossipSubscribed>(_ => { });
         Receive<GossipPublished>(_ => { });
         Receive<Refusal>(refusal => _log.Warning("Failed to gossip capability outcomes: {0}", refusal.Message));
@@ -140,6 +145,13 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _gossip.Tell(new GossipCommands.Subscribe(Topics.MatrixModel));
         Timers.StartPeriodicTimer(Tick.Expire, Tick.Expire, ExpiryInterval);
         Timers.StartPeriodicTimer(Tick.ForgetRejected, Tick.ForgetRejected, RejectedKeyAgingInterval);
+        _services.Directory.Changed += _onDirectoryChanged;
+
+        // Merging is idempotent, so delivery starts from the oldest record. This also restores the sums after the store was lost.
+        var self = Self;
+        _circleRecords = _services.CircleRecords.Subscribe(null, [EnvelopeTypes.MatrixDelta], (records, cancellationToken) =>
+            self.Ask<Akka.Done>(new CircleDeltas([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]), MergeTimeout, cancellationToken)
+        );
         foreach (var capability in _state.Unpublished)
         {
             SchedulePublish(capability);
@@ -158,6 +170,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     protected override void PostStop()
     {
+        _services.Directory.Changed -= _onDirectoryChanged;
+        _circleRecords?.Dispose();
         if (_state.Store.IsDirty)
         {
             try
@@ -175,7 +189,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private void OnFeedback(MatrixCommands.Feedback vote)
     {
-        // Redact first, because the query leaves this peer: as text in the vote, and as hashed words in the sums.
+        // Redact first, because the query can leave this peer: as text in a public vote, and as hashed words in the sums.
         var query = Redaction.Apply(vote.Query);
         if (MatrixValidation.Validate(vote with { Query = query }) is { } refusal)
         {
@@ -183,8 +197,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             return;
         }
 
-        var ordinal = _state.Learn(vote.Id, query, vote.Vote > 0, GetEmbeddingHits(vote.Query));
-        if (ordinal == 0)
+        var outcomes = _state.Learn(vote.Id, query, vote.Vote > 0, GetEmbeddingHits(vote.Query), vote.Sharing);
+        if (outcomes == 0)
         {
             Sender.Tell(
                 new Refusal(
@@ -196,22 +210,22 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             return;
         }
 
-        var (replyTo, self) = (Sender, Self);
+        var (replyTo, self, sharing) = (Sender, Self, _state.Restrict(vote.Id, vote.Sharing));
+        var ordinal = _state.Model.Find(_localPeerId, vote.Id).Outcomes;
+        Share(vote.Id, sharing);
         _commits.Schedule(
             () =>
             {
-                // Other peers reject a peer's votes on its own capabilities, so these votes count only locally.
-                if (!MatrixModel.IsOfferedBy(_localPeerId, vote.Id))
+                if (sharing.Audience.IsPublic && ordinal > 0)
                 {
                     var envelope = MatrixGossip.SealVote(_services.Identity, vote.Id, query, vote.Vote > 0, ordinal, _services.Clock.Next());
                     _gossip.Tell(new GossipCommands.Publish(Topics.MatrixFeedback, envelope.Bytes.ToArray()), self);
                 }
 
-                replyTo.Tell(new MatrixVoteRecorded(ordinal), self);
+                replyTo.Tell(new MatrixVoteRecorded(outcomes) { Sharing = sharing }, self);
             },
             replyTo
         );
-        SchedulePublish(vote.Id);
         NotifyOutcomesChanged();
     }
 
@@ -221,15 +235,46 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         List<CapabilityOutcome> outcomes = [.. run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Id, query))];
         if (outcomes.Count > 0 && _state.Store.PutRun(run.RunId))
         {
-            foreach (var capability in _state.Learn(outcomes, query, GetEmbeddingHits(run.Query)))
+            foreach (var capability in _state.Learn(outcomes, query, GetEmbeddingHits(run.Query), run.Sharing))
             {
-                SchedulePublish(capability);
+                Share(capability, _state.Restrict(capability, run.Sharing));
                 NotifyOutcomesChanged();
             }
         }
 
         var (replyTo, self) = (Sender, Self);
         _commits.Schedule(() => replyTo.Tell(new RunObserved(run.RunId), self), ActorRefs.Nobody);
+    }
+
+    private void Share(string capability, OutcomeSharing sharing)
+    {
+        if (sharing.PublishesCounts)
+        {
+            SchedulePublish(capability);
+        }
+
+        if (
+            sharing.Audience.CircleId is not null
+            && _state.Model.Find(OutcomeSource.Create(_localPeerId, sharing.Audience), capability) is { Outcomes: > 0 } sums
+        )
+        {
+            var record = MatrixGossip.SealCircleDelta(_services.Identity, sums.ToWire(capability), sharing.Audience, _services.Clock.Next());
+            _commits.Schedule(() => _ = _services.CircleRecords.PublishAsync(record));
+        }
+    }
+
+    private void OnCircleDeltas(CircleDeltas deltas)
+    {
+        foreach (var (id, bytes) in deltas.Records)
+        {
+            if (SignedEnvelope.OpenStored(bytes, id) is { } record && MatrixGossip.ReadDelta(record) is { } delta)
+            {
+                _state.MergeFromCircle(record, delta);
+            }
+        }
+
+        _commits.Schedule();
+        Sender.Tell(Akka.Done.Instance);
     }
 
     private void OnOffered(MatrixMessages.Offered offered)
@@ -240,8 +285,9 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         {
             _lastFullWarning = now;
             _log.Warning(
-                "The capability index is full ({0} entries), so {1} capabilities of peer {2} were not added. "
-                    + "Searches will not find them until other entries expire. This warning is logged at most once every {3} minutes.",
+                "The capability index ({0} entries) or its quota for strangers is full, so {1} capabilities of peer {2} were not added. "
+                    + "Searches will not find them until other entries expire or the peer is trusted. "
+                    + "This warning is logged at most once every {3} minutes.",
                 _state.Index.Count,
                 refused,
                 offered.PeerId,
@@ -281,6 +327,12 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
+        if (MatrixGossip.IsLegacyDelta(envelope))
+        {
+            _state.Rejected.Add(MatrixProofs.GetKey(envelope));
+            return false;
+        }
+
         var hasChanges = _state.Merge(envelope, delta);
         if (hasChanges)
         {
@@ -314,6 +366,11 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             _state.Index.Expire(_services.Time.GetUtcNow().ToUnixTimeMilliseconds());
             _commits.Schedule();
         }
+        else if (ReferenceEquals(tick, Tick.DirectoryChanged))
+        {
+            _state.OnDirectoryChanged();
+            _commits.Schedule();
+        }
         else
         {
             _state.Rejected.Age();
@@ -322,7 +379,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private void SchedulePublish(string capability)
     {
-        if (!MatrixModel.IsOfferedBy(_localPeerId, capability) && _unpublished.Add(capability) && _unpublished.Count == 1)
+        if (_unpublished.Add(capability) && _unpublished.Count == 1)
         {
             Timers.StartSingleTimer(Tick.Publish, Tick.Publish, PublishDelay);
         }
@@ -340,10 +397,13 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
     }
 
+    private sealed record CircleDeltas(IReadOnlyList<(string Id, byte[] Bytes)> Records);
+
     private sealed record Tick(string Name)
     {
         public static readonly Tick Commit = new("commit");
         public static readonly Tick Publish = new("publish");
+        public static readonly Tick DirectoryChanged = new("directory-changed");
         public static readonly Tick Expire = new("expire");
         public static readonly Tick ForgetRejected = new("forget-rejected");
     }

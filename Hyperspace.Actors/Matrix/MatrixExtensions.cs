@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -22,8 +23,9 @@ public static class MatrixExtensions
 
     /// <summary>
     /// Registers the actor that searches and ranks tools, under <see cref="ActorKeys.Matrix"/>, and serves the <c>matrix.sync</c> RPC method. Requires the
-    /// <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/> and
-    /// <see cref="IRpc"/> services. <c>ITrust</c> and <c>TextEmbedder</c> are optional. <see cref="ActorKeys.Gossip"/> must be registered first. The caller
+    /// <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>,
+    /// <see cref="IPeerDirectory"/> and <see cref="ICircleRecords"/> services.
+    /// <c>ITrust</c> and <c>TextEmbedder</c> are optional. <see cref="ActorKeys.Gossip"/> must be registered first. The caller
     /// must also register <see cref="MatrixGossip.Topic"/> as the validator for the gossip topics <see cref="Topics.MatrixFeedback"/> and
     /// <see cref="Topics.MatrixModel"/>.
     /// </summary>
@@ -43,6 +45,8 @@ public static class MatrixExtensions
                     resolver.GetService<TextEmbedder>()
                 )
                 {
+                    Directory = resolver.GetService<IPeerDirectory>(),
+                    CircleRecords = resolver.GetService<ICircleRecords>(),
                     RowWriterFactory = MatrixStore.Shared.GetWriterFactory(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
                 var matrix = system.ActorOf(

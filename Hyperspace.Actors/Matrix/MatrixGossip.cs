@@ -1,8 +1,11 @@
+using System.Security.Cryptography;
+using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
@@ -92,13 +95,13 @@ public static class MatrixGossip
         Func<HybridTime> clock
     )
     {
-        var (delta, bytes) = (new MatrixDelta(), 0);
+        var (delta, bytes) = (new MatrixDelta { RespectsAudiences = true }, 0);
         foreach (var entry in sums)
         {
             if (bytes > 0 && bytes + entry.CalculateSize() > TargetDeltaBytes)
             {
                 yield return Seal(delta);
-                (delta, bytes) = (new MatrixDelta(), 0);
+                (delta, bytes) = (new MatrixDelta { RespectsAudiences = true }, 0);
             }
 
             delta.Sums.Add(entry);
@@ -113,6 +116,20 @@ public static class MatrixGossip
         (SignedEnvelope, IReadOnlyList<MatrixSums>) Seal(MatrixDelta full) =>
             (SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.MatrixDelta, full.ToByteArray(), clock()), full.Sums);
     }
+
+    /// <summary>Wraps one capability's sums in a circle record, which replaces the author's earlier record for that capability.</summary>
+    internal static SignedEnvelope SealCircleDelta(PeerIdentity identity, MatrixSums sums, Audience circle, HybridTime time) =>
+        SignedEnvelope.Seal(
+            identity.Keys,
+            EnvelopeTypes.MatrixDelta,
+            new MatrixDelta { Sums = { sums }, RespectsAudiences = true }.ToByteArray(),
+            time,
+            audience: circle,
+            slot: "matrix/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(sums.Capability)))
+        );
+
+    /// <summary>Returns whether a delta was signed before audiences existed. Such a delta has the words of queries that its author never made public.</summary>
+    internal static bool IsLegacyDelta(SignedEnvelope envelope) => Parse(MatrixDelta.Parser, envelope.Payload.Span) is { RespectsAudiences: false };
 
     /// <summary>
     /// Parses the votes in a verified envelope. A vote reports one success or failure of a capability, such as a tool. Returns null if there are no votes or

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Persistence.SharedTables;
@@ -29,6 +30,12 @@ internal sealed record MatrixServices(
     TextEmbedder? Embedder
 )
 {
+    /// <summary>The user's trust decisions.</summary>
+    public required IPeerDirectory Directory { get; init; }
+
+    /// <summary>The transport for the sums that are shared with a circle.</summary>
+    public required ICircleRecords CircleRecords { get; init; }
+
     /// <summary>
     /// A factory for the writer that mirrors the <see cref="MatrixStore.Shared"/> tables to the peer's database. Null if only the local file is used.
     /// </summary>

@@ -1,7 +1,9 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
@@ -18,10 +20,14 @@ internal sealed class MatrixState : IDisposable
     // The minimum weight that an author needs for its votes to influence the choice of mixture.
     private const double MinWeightToValidate = 0.5;
 
+    // Freed pages stay in the file, so the quota is also enforced while a large delta is merged.
+    private const int SumsPerQuotaCheck = 32;
+
     private readonly string _localPeerId;
     private readonly ITrust? _trust;
     private readonly MatrixModel _model;
     private readonly MatrixEviction _eviction;
+    private readonly StrangerSumsQuota? _strangerQuota;
     private readonly OutcomeRanker _outcomes;
     private readonly SearchResultRanker _ranker;
     private readonly RecentSums _recent = new();
@@ -35,19 +41,23 @@ internal sealed class MatrixState : IDisposable
     /// <param name="self">The id of this peer.</param>
     /// <param name="trust">The source of author weights, or null to weight all authors equally.</param>
     /// <param name="maxSize">The maximum total size of the sums and envelopes, in the units of <see cref="MatrixEviction"/>.</param>
-    public MatrixState(MatrixStore store, string self, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
+    /// <param name="directory">The user's trust decisions, or null if no peer is a stranger.</param>
+    public MatrixState(MatrixStore store, string self, ITrust? trust, long maxSize = MatrixEviction.MaxSize, IPeerDirectory? directory = null)
     {
+        trust = directory is null ? trust : new SourceTrust(trust, directory);
         (Store, _localPeerId, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.GetWeight);
         _model = new MatrixModel(self);
-        Proofs = store.LoadSums(_model);
+        Proofs = store.LoadSums(_model, self);
         _model.Changed += StoreSums;
         _eviction = new MatrixEviction(_model, Proofs, trust, maxSize);
+        _strangerQuota = directory is null ? null : new StrangerSumsQuota(_model, Proofs, trust!, directory);
         LocalOutcomes = store.LoadOutcomes();
-        Index = new CapabilityIndex(store, self);
+        Index = new CapabilityIndex(store, self, directory: directory);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
         _ranker = new SearchResultRanker(Index, _outcomes);
         var counters = store.LoadCounters();
-        _eviction.Shrink();
+        Index.ApplyStrangerQuota();
+        Shrink();
         store.Commit();
         Fusion = Fusion.Restore(
             [.. Fusion.Mixtures.Select((_, i) => counters.GetValueOrDefault($"credit-{i}", -1))],
@@ -78,7 +88,7 @@ internal sealed class MatrixState : IDisposable
     /// <summary>The statistics that determine how much weight each ranking method gets in a search, based on past accuracy.</summary>
     public Fusion Fusion { get; private set; }
 
-    /// <summary>The capabilities, such as tools, that have locally recorded successes or failures that are not yet published.</summary>
+    /// <summary>The capabilities, such as tools, whose public sums have outcomes that this peer has not published yet.</summary>
     public IEnumerable<string> Unpublished =>
         _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
 
@@ -97,25 +107,43 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
+    /// Returns the recipients of an outcome, given the requested recipients. A capability's ID must stay within the capability's audience. Other peers reject a
+    /// provider's outcomes for its own capabilities, so those stay private.
+    /// </summary>
+    public OutcomeSharing Restrict(string capability, OutcomeSharing requested) =>
+        Index.GetAudience(capability) switch
+        {
+            _ when MatrixModel.IsOfferedBy(_localPeerId, capability) => OutcomeSharing.None,
+            { IsPublic: true } => requested with { PublishesCounts = requested.PublishesCounts || requested.Audience.IsPublic },
+            var allowed when requested.Audience.IsPublic || requested.Audience == allowed => new OutcomeSharing(allowed, PublishesCounts: false),
+            _ => OutcomeSharing.None,
+        };
+
+    /// <summary>
     /// Records a success or failure that this peer observed for a capability. Returns how many outcomes this peer has now recorded for the capability, or 0 if
     /// this one could not be recorded.
     /// </summary>
-    public ulong Learn(string capability, string query, bool good, IReadOnlyList<Scored> embedded)
+    public ulong Learn(string capability, string query, bool good, IReadOnlyList<Scored> embedded, OutcomeSharing? sharing = null)
     {
         EvaluateMixtures([(capability, good)], query, embedded);
-        return RecordOutcome(capability, GetTerms(query), good);
+        return RecordOutcome(capability, GetTerms(query), good, sharing);
     }
 
     /// <summary>
     /// Records the successes and failures of the tools used in a local run, all under the same search query. The results are first used to measure which
     /// weighting of the search ranking methods is the most accurate. Returns the capabilities for which a result was recorded.
     /// </summary>
-    public IReadOnlyCollection<string> Learn(IReadOnlyList<CapabilityOutcome> outcomes, string query, IReadOnlyList<Scored> embedded)
+    public IReadOnlyCollection<string> Learn(
+        IReadOnlyList<CapabilityOutcome> outcomes,
+        string query,
+        IReadOnlyList<Scored> embedded,
+        OutcomeSharing? sharing = null
+    )
     {
         // A capability that eventually succeeded was the right choice, regardless of earlier failures.
         EvaluateMixtures([.. outcomes.GroupBy(o => o.Id, StringComparer.Ordinal).Select(g => (g.Key, g.Any(o => o.Ok)))], query, embedded);
         var terms = GetTerms(query);
-        return outcomes.Where(o => RecordOutcome(o.Id, terms, o.Ok) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
+        return outcomes.Where(o => RecordOutcome(o.Id, terms, o.Ok, sharing) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
     }
 
     /// <summary>
@@ -146,7 +174,7 @@ internal sealed class MatrixState : IDisposable
         }
 
         var result = _model.Apply(author, vote.Capability, vote.Ordinal, GetTerms(vote.Query), vote.Vote > 0);
-        _eviction.Shrink();
+        Shrink();
         return result;
     }
 
@@ -160,8 +188,13 @@ internal sealed class MatrixState : IDisposable
         var (hasChanges, proves) = (false, false);
         if (_eviction.TryAdmit(author, delta.Aggregate(0UL, (sum, d) => sum + d.Sums.Outcomes)))
         {
-            foreach (var (capability, sums) in delta)
+            foreach (var (i, (capability, sums)) in delta.Index())
             {
+                if (i % SumsPerQuotaCheck == SumsPerQuotaCheck - 1)
+                {
+                    _strangerQuota?.Shrink();
+                }
+
                 var result = _model.Merge(author, capability, sums);
                 hasChanges |= result == SumsResult.Updated;
                 if (
@@ -175,7 +208,7 @@ internal sealed class MatrixState : IDisposable
                 }
             }
 
-            _eviction.Shrink();
+            Shrink();
         }
 
         if (!Proofs.Contains(key))
@@ -188,6 +221,29 @@ internal sealed class MatrixState : IDisposable
         }
 
         return hasChanges;
+    }
+
+    /// <summary>Merges a delta that arrived as a circle record. The envelope is not stored here, so <c>matrix.sync</c> cannot serve it.</summary>
+    public void MergeFromCircle(SignedEnvelope record, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
+    {
+        var source = OutcomeSource.Create(record.Author.ToString(), record.Audience);
+        if (_eviction.TryAdmit(source, delta.Aggregate(0UL, (sum, d) => sum + d.Sums.Outcomes)))
+        {
+            foreach (var (capability, sums) in delta)
+            {
+                _model.Merge(source, capability, sums);
+            }
+
+            _eviction.Shrink();
+        }
+    }
+
+    /// <summary>Applies the strangers' quotas after a change of the directory. Envelopes that did not fit may be requested again.</summary>
+    public void OnDirectoryChanged()
+    {
+        Rejected.Clear();
+        Index.ApplyStrangerQuota();
+        Shrink();
     }
 
     /// <summary>Returns the signed envelopes with the requested keys, up to a size limit. Unknown keys are skipped without reading from disk.</summary>
@@ -249,7 +305,7 @@ internal sealed class MatrixState : IDisposable
     /// </summary>
     public IReadOnlyList<AuthorOpinions> GetOpinions()
     {
-        var authors = _model.OtherAuthors.Order(StringComparer.Ordinal).ToList();
+        var authors = _model.PublicAuthors.Order(StringComparer.Ordinal).ToList();
         return authors.ConvertAll(a => AuthorOpinions.Create(a, _model.GetSums(a).SelectMany(s => ToOpinions(s.Key, s.Value)), authors.Count));
     }
 
@@ -259,6 +315,11 @@ internal sealed class MatrixState : IDisposable
     private static IEnumerable<KeyValuePair<ulong, int>> ToOpinions(string capability, OutcomeSums sums)
     {
         var high = (ulong)(uint)capability.GetHashCode(StringComparison.Ordinal) << 32;
+        if (sums.Terms.IsEmpty)
+        {
+            yield return KeyValuePair.Create(high, sums.Good.CompareTo(sums.Outcomes - sums.Good));
+        }
+
         for (var i = 0; i < sums.Terms.Length; i++)
         {
             yield return KeyValuePair.Create(high | sums.Terms[i], sums.GoodCounts[i].CompareTo(sums.BadCounts[i]));
@@ -275,7 +336,7 @@ internal sealed class MatrixState : IDisposable
             return;
         }
 
-        foreach (var author in _model.OtherAuthors)
+        foreach (var author in _model.PublicAuthors)
         {
             if (
                 _model.Find(author, outcome.Capability) is { Outcomes: > 0 } sums
@@ -287,6 +348,12 @@ internal sealed class MatrixState : IDisposable
         }
     }
 
+    private void Shrink()
+    {
+        _strangerQuota?.Shrink();
+        _eviction.Shrink();
+    }
+
     private double WeightOf(string author) => _weightOf(author);
 
     private void UpdateWeights()
@@ -294,7 +361,7 @@ internal sealed class MatrixState : IDisposable
         if (_trust is { Version: var version } && (version != _trustVersion || _model.Authors.Count != _weightedAuthorCount))
         {
             (_trustVersion, _weightedAuthorCount) = (version, _model.Authors.Count);
-            _weightOf = ProvisionalTrust.CreateWeightFunction(_model.Authors, _trust.GetWeight, _trust.GetEarnedWeight);
+            _weightOf = ProvisionalTrust.CreateWeightFunction(_model.OtherAuthors, _trust.GetWeight, _trust.GetEarnedWeight);
             _outcomes.UpdateWeights(WeightOf);
         }
     }
@@ -319,23 +386,43 @@ internal sealed class MatrixState : IDisposable
         Store.PutCounter("trials", Fusion.Trials);
     }
 
-    private ulong RecordOutcome(string capability, uint[] terms, bool good)
+    private ulong RecordOutcome(string capability, uint[] terms, bool good, OutcomeSharing? requested)
     {
         var outcome = new LocalOutcome(capability, [.. terms], good);
         RecordPredictions(outcome);
-        var outcomes = _model.Record(MatrixModel.IsOfferedBy(_localPeerId, capability) ? "" : _localPeerId, capability, terms, good);
-        if (outcomes > 0)
+        var (audience, publishesCounts) = Restrict(capability, requested ?? OutcomeSharing.None);
+
+        // The private sums count every outcome. The words are in the sums of exactly one audience, so the ranking counts them once.
+        var outcomes = _model.Record(OutcomeSource.Private, capability, audience.IsPrivate ? terms : [], good);
+        if (outcomes == 0)
         {
-            LocalOutcomes = LocalOutcomes.With(outcome);
-            Store.PutOutcome(outcome);
+            return 0;
         }
 
+        if (audience.CircleId is not null)
+        {
+            _model.Record(OutcomeSource.Create(_localPeerId, audience), capability, terms, good);
+        }
+
+        if (publishesCounts)
+        {
+            // The public sums are ahead if this peer lost its data and fetched them back.
+            outcomes = Math.Max(outcomes, _model.Record(_localPeerId, capability, audience.IsPublic ? terms : [], good));
+        }
+
+        LocalOutcomes = LocalOutcomes.With(outcome);
+        Store.PutOutcome(outcome);
         return outcomes;
     }
 
     private void StoreSums(SumsChange change)
     {
-        Store.PutSums(change.Author, change.Capability, change.After);
+        // Circle records are merged again at every start.
+        if (change.After.CompareTo(change.Before) != 0)
+        {
+            Store.PutSums(change.Author, change.Capability, change.After);
+        }
+
         if (change.After.Outcomes == 0)
         {
             Store.RemoveProof(change.Author, change.Capability);

@@ -29,8 +29,18 @@ internal sealed partial class MatrixStore
     /// Loads every author's success and failure counts into the in-memory model. Returns an index of the signed envelopes that contain those counts. Index
     /// entries and envelopes that are no longer referenced are deleted.
     /// </summary>
-    public MatrixProofs LoadSums(MatrixModel model)
+    /// <param name="model">The empty model to fill.</param>
+    /// <param name="self">The id of this peer.</param>
+    public MatrixProofs LoadSums(MatrixModel model, string self)
     {
+        // Before audiences existed, sums had the words of all queries. This peer's sums become private, and no envelope from that time is served.
+        if (Write("INSERT OR IGNORE INTO counters VALUES ('audiences', 1)") > 0)
+        {
+            Write("INSERT OR REPLACE INTO sums SELECT '', capability, sums FROM sums WHERE author = $self", ("$self", self));
+            Write("DELETE FROM sums WHERE author = $self", ("$self", self));
+            Write("DELETE FROM proofs");
+        }
+
         Write(
             """
             DELETE FROM proofs WHERE NOT EXISTS (SELECT 1 FROM sums WHERE sums.author = proofs.author AND sums.capability = proofs.capability)

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
@@ -24,8 +25,14 @@ internal sealed partial class MatrixStore : IDisposable
     /// <summary>The current schema version of the file.</summary>
     public const int Version = 1;
 
-    // Added after schema version 1. Older builds ignore this table.
-    private const string SchemaAdditions = "CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE)";
+    // Strangers can cause writes, so the write-ahead log counts toward their quota.
+    private const long MaxLogBytes = StrangerLimits.MaxMatrixBytes * 14 / 100;
+
+    // Added after schema version 1. Older builds ignore these tables.
+    private const string SchemaAdditions = """
+        CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE);
+        CREATE TABLE IF NOT EXISTS audiences (id TEXT PRIMARY KEY, audience TEXT NOT NULL) WITHOUT ROWID;
+        """;
 
     // The full-text index is contentless and holds normalized words, because it is only searched and never displayed.
     private const string Schema = """
@@ -54,7 +61,7 @@ internal sealed partial class MatrixStore : IDisposable
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
     public static SharedStore Shared { get; } =
-        new(FileName, OpenMirror, ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs"])
+        new(FileName, OpenMirror, ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs", "audiences"])
         {
             MaintainIndexes = CapabilityIndex.RegisterFullTextTriggers,
         };
@@ -116,6 +123,8 @@ internal sealed partial class MatrixStore : IDisposable
         {
             transaction?.Commit();
         }
+
+        _connection.TruncateLog(MaxLogBytes);
     }
 
     /// <summary>Adds a success or failure that this peer observed. Only the latest entries are retained, up to <see cref="LocalOutcomes.Capacity"/>.</summary>

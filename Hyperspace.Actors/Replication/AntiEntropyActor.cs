@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
@@ -31,6 +32,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
     private readonly AuthorRateLimiter _trustedRateLimiter;
     private readonly AuthorRateLimiter _untrustedRateLimiter;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly Action _onDirectoryChanged;
     private RecentIdSet _rejected = RecentIdSet.Empty(MinRejectedIds);
     private IDisposable? _peerSubscription;
     private bool _isMerging;
@@ -38,7 +40,9 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
     public AntiEntropyActor(ReplicatedSet set, ReplicationServices services)
     {
         (_set, _services) = (set, services);
-        _store = RecordStore.Open(services.DataDirectory, set.Name);
+        _store = RecordStore.Open(services.DataDirectory, set.Name, services.Directory, set.MaxStrangerBytes);
+        var self = Self;
+        _onDirectoryChanged = () => self.Tell(new DirectoryChanged());
         _trustedRateLimiter = set.RateLimit.CreateTrustedLimiter();
         _untrustedRateLimiter = set.RateLimit.CreateUntrustedLimiter();
         Receive<GossipReceived>(OnGossip);
@@ -55,6 +59,12 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         });
         Receive<SyncCompleted>(OnSyncCompleted);
         Receive<Expire>(_ => _store.Expire(services.Time.GetUtcNow() - set.MaxAge));
+        Receive<DirectoryChanged>(_ =>
+        {
+            // Records that were evicted from the strangers' quota may fit now.
+            _rejected = RecentIdSet.Empty(MinRejectedIds);
+            _store.ApplyDirectory();
+        });
         Receive<GossipSubscribed>(_ => { });
     }
 
@@ -63,6 +73,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
     protected override void PreStart()
     {
         _services.Gossip.Tell(new GossipCommands.Subscribe(_set.Topic, IncludeLocal: true));
+        _services.Directory.Changed += _onDirectoryChanged;
         _peerSubscription = _services.Network.Observe(new PeerObserver(Self));
         foreach (var peer in _services.Network.ConnectedPeers)
         {
@@ -75,6 +86,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 
     protected override void PostStop()
     {
+        _services.Directory.Changed -= _onDirectoryChanged;
         _peerSubscription?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
@@ -99,7 +111,10 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 
         // A later sync fetches any record that is dropped here.
         var author = envelope.Author.ToString();
-        if (_gossipQueue.Count < MaxPendingRecords && (_services.IsTrusted(author) ? _trustedRateLimiter : _untrustedRateLimiter).TryAcquire(author, now))
+        if (
+            _gossipQueue.Count < MaxPendingRecords
+            && (_services.Directory.IsTrusted(author) ? _trustedRateLimiter : _untrustedRateLimiter).TryAcquire(author, now)
+        )
         {
             _gossipQueue.Enqueue((envelope, message));
             MergeNext();
@@ -149,7 +164,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         MergeNext();
     }
 
-    private void StoreRecord(SignedEnvelope envelope) => Reject(_store.Put(envelope, _services.IsTrusted(envelope.Author.ToString())));
+    private void StoreRecord(SignedEnvelope envelope) => Reject(_store.Put(envelope));
 
     private void Reject(IReadOnlyList<string> ids)
     {
@@ -225,6 +240,8 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 
         StartNextSync();
     }
+
+    private sealed record DirectoryChanged;
 
     private sealed record NeighborConnected(PeerId Peer);
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
@@ -6,36 +7,48 @@ namespace Hyperspace.Actors.Replication;
 
 /// <summary>
 /// Stores the signed records of one replicated set in their original form, so that they can be served to neighbors. The store holds up to
-/// <see cref="MaxTrustedRecords"/> records from trusted authors and <see cref="MaxUntrustedRecords"/> from other authors. When the store is full, the authors
-/// with the most records lose their oldest records first. If the store is lost, its records are fetched again from neighbors. This type is not thread-safe.
+/// <see cref="MaxTrustedRecords"/> records from trusted authors. The records of all strangers share a quota in bytes. When the store is full, the authors with
+/// the most records lose their oldest records first. If the store is lost, its records are fetched again from neighbors. This type is not thread-safe.
 /// </summary>
 internal sealed class RecordStore : IDisposable
 {
     /// <summary>The maximum number of records from trusted authors. The value equals the maximum number of ratings that a peer retains.</summary>
     public const int MaxTrustedRecords = 16_384;
 
-    /// <summary>The maximum number of records from untrusted authors. The limit is low because an attacker can create any number of peer identities.</summary>
-    public const int MaxUntrustedRecords = 1024;
+    // Strangers can cause writes, so the write-ahead log counts toward their quota.
+    private const long MaxLogBytes = StrangerLimits.MaxRatingBytes / 16;
+
+    // The ID, the author and the timestamp.
+    private const int RowOverhead = 100;
 
     private const string Schema = """
         CREATE TABLE IF NOT EXISTS records (
           id BLOB PRIMARY KEY, author TEXT NOT NULL, wall_ms INTEGER NOT NULL, trusted INTEGER NOT NULL, bytes BLOB NOT NULL) WITHOUT ROWID;
         """;
 
-    // A limit can be exceeded temporarily by one eighth.
+    // Eviction ranks all records, so it frees an eighth of the capacity at a time.
     private const int SlackDivisor = 8;
 
     private readonly SqliteConnection _connection;
-    private readonly Dictionary<bool, int> _counts = [];
+    private readonly IPeerDirectory _directory;
+    private readonly long _maxStrangerBytes;
 
-    private RecordStore(SqliteConnection connection)
+    // The number of trusted records, and the bytes of strangers' records.
+    private (long Trusted, long Strangers) _usage;
+
+    private RecordStore(SqliteConnection connection, IPeerDirectory directory, long maxStrangerBytes)
     {
-        _connection = connection;
-        using var command = connection.Command("SELECT trusted, count(*) FROM records GROUP BY trusted");
-        using var reader = command.ExecuteReader();
-        while (reader.Read())
+        (_connection, _directory, _maxStrangerBytes) = (connection, directory, maxStrangerBytes);
+        connection.CreateFunction("is_trusted", (string author) => directory.IsTrusted(author));
+        connection.CreateFunction("cost", (bool isTrusted, long bytes) => GetCost(isTrusted, bytes));
+        try
         {
-            _counts[reader.GetInt32(0) > 0] = reader.GetInt32(1);
+            ApplyDirectory();
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
         }
     }
 
@@ -45,32 +58,34 @@ internal sealed class RecordStore : IDisposable
     /// <summary>Opens or creates <c>{name}.db</c> in the data directory. A corrupt file is replaced with an empty file.</summary>
     /// <param name="directory">The data directory, or null to store the records in memory.</param>
     /// <param name="name">The set's name.</param>
-    public static RecordStore Open(string? directory, string name)
+    /// <param name="peers">The user's trust decisions.</param>
+    /// <param name="maxStrangerBytes">The maximum disk space for the records of all strangers together.</param>
+    public static RecordStore Open(string? directory, string name, IPeerDirectory peers, long maxStrangerBytes)
     {
-        if (directory is null)
-        {
-            return new RecordStore(SqliteFile.Open(SqliteFile.InMemory, Schema));
-        }
-
-        var path = Path.Combine(directory, GetFileName(name));
+        var path = directory is null ? SqliteFile.InMemory : Path.Combine(directory, GetFileName(name));
         try
         {
-            return new RecordStore(SqliteFile.Open(path, Schema));
+            return new RecordStore(SqliteFile.Open(path, Schema), peers, maxStrangerBytes);
         }
         catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
             SqliteFile.Delete(path);
-            return new RecordStore(SqliteFile.Open(path, Schema));
+            return new RecordStore(SqliteFile.Open(path, Schema), peers, maxStrangerBytes);
         }
     }
 
     /// <summary>Stores a record.</summary>
-    /// <param name="record">The record to store.</param>
-    /// <param name="isTrusted">Whether this peer trusts the record's author.</param>
     /// <returns>The ids of the evicted records, which may include the new record.</returns>
-    public IReadOnlyList<string> Put(SignedEnvelope record, bool isTrusted)
+    public IReadOnlyList<string> Put(SignedEnvelope record)
     {
-        var added = _connection.Execute(
+        var isTrusted = _directory.IsTrusted(record.Author.ToString());
+        var cost = GetCost(isTrusted, record.Bytes.Length);
+        if (!isTrusted && cost > _maxStrangerBytes / 2)
+        {
+            return [record.Id];
+        }
+
+        cost *= _connection.Execute(
             "INSERT OR IGNORE INTO records VALUES ($id, $author, $wall, $trusted, $bytes)",
             ("$id", Convert.FromHexString(record.Id)),
             ("$author", record.Author.ToString()),
@@ -78,27 +93,23 @@ internal sealed class RecordStore : IDisposable
             ("$trusted", isTrusted ? 1 : 0),
             ("$bytes", record.Bytes.ToArray())
         );
-        var limit = isTrusted ? MaxTrustedRecords : MaxUntrustedRecords;
-        var count = _counts.GetValueOrDefault(isTrusted) + added;
-        _counts[isTrusted] = count;
+        _usage = isTrusted ? (_usage.Trusted + cost, _usage.Strangers) : (_usage.Trusted, _usage.Strangers + cost);
+        return EnforceLimits();
+    }
 
-        // Evict in batches, because each eviction ranks all records.
-        return count > limit + (limit / SlackDivisor) ? Evict(isTrusted, limit) : [];
+    /// <summary>Moves the records of authors whose trust has changed to their new quota. Call this method after each change of the directory.</summary>
+    public void ApplyDirectory()
+    {
+        _connection.Execute("UPDATE records SET trusted = NOT trusted WHERE trusted <> is_trusted(author)");
+        Measure();
+        EnforceLimits();
     }
 
     /// <summary>Deletes the records that were signed before the given time.</summary>
     public void Expire(DateTimeOffset before)
     {
-        foreach (var isTrusted in (bool[])[true, false])
-        {
-            _counts[isTrusted] =
-                _counts.GetValueOrDefault(isTrusted)
-                - _connection.Execute(
-                    "DELETE FROM records WHERE trusted = $trusted AND wall_ms < $before",
-                    ("$trusted", isTrusted ? 1 : 0),
-                    ("$before", before.ToUnixTimeMilliseconds())
-                );
-        }
+        _connection.Execute("DELETE FROM records WHERE wall_ms < $before", ("$before", before.ToUnixTimeMilliseconds()));
+        Measure();
     }
 
     /// <summary>Returns the ids of all stored records.</summary>
@@ -148,18 +159,46 @@ internal sealed class RecordStore : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _connection.Dispose();
 
-    private List<string> Evict(bool isTrusted, int limit)
+    private static long GetCost(bool isTrusted, long bytes) => isTrusted ? 1 : SqliteFile.EstimateRowBytes(bytes + RowOverhead);
+
+    private void Measure()
+    {
+        using var command = _connection.Command("SELECT total(trusted), total(iif(trusted, 0, cost(0, length(bytes)))) FROM records");
+        using var reader = command.ExecuteReader();
+        reader.Read();
+        _usage = ((long)reader.GetDouble(0), (long)reader.GetDouble(1));
+    }
+
+    private List<string> EnforceLimits()
+    {
+        List<string> evicted =
+        [
+            .. _usage.Trusted > MaxTrustedRecords + (MaxTrustedRecords / SlackDivisor) ? Evict(isTrusted: true, MaxTrustedRecords) : [],
+            .. _usage.Strangers > _maxStrangerBytes ? Evict(isTrusted: false, _maxStrangerBytes - (_maxStrangerBytes / SlackDivisor)) : [],
+        ];
+        if (evicted.Count > 0)
+        {
+            Measure();
+        }
+
+        _connection.TruncateLog(MaxLogBytes);
+        return evicted;
+    }
+
+    private List<string> Evict(bool isTrusted, long limit)
     {
         using var command = _connection.Command(
             """
-            DELETE FROM records WHERE trusted = $trusted AND id NOT IN (
+            DELETE FROM records WHERE id IN (
               SELECT id FROM (
-                SELECT id, wall_ms, row_number() OVER (PARTITION BY author ORDER BY wall_ms DESC, id) AS place FROM records WHERE trusted = $trusted)
-              ORDER BY place, wall_ms DESC, id LIMIT $most)
+                SELECT id, sum(size) OVER (ORDER BY place, wall_ms DESC, id) AS used FROM (
+                  SELECT id, wall_ms, cost(trusted, length(bytes)) AS size, row_number() OVER (PARTITION BY author ORDER BY wall_ms DESC, id) AS place
+                  FROM records WHERE trusted = $trusted))
+              WHERE used > $limit)
             RETURNING id
             """,
             ("$trusted", isTrusted ? 1 : 0),
-            ("$most", limit)
+            ("$limit", limit)
         );
         using var reader = command.ExecuteReader();
         var evicted = new List<string>();
@@ -168,7 +207,6 @@ internal sealed class RecordStore : IDisposable
             evicted.Add(Convert.ToHexStringLower(reader.GetFieldValue<byte[]>(0)));
         }
 
-        _counts[isTrusted] -= evicted.Count;
         return evicted;
     }
 }

@@ -9,6 +9,7 @@ namespace Hyperspace.Actors.Replication;
 /// <param name="MaxAge">The maximum age of a record. Older records are rejected.</param>
 /// <param name="IsAcceptable">A predicate that returns whether a verified envelope is a record of this set and can still be accepted at the given time.</param>
 /// <param name="RateLimit">The rate limit for gossiped records.</param>
+/// <param name="MaxStrangerBytes">The maximum disk space for the records of all strangers together.</param>
 /// <param name="Consumer">
 /// The actor that merges the records, which it receives as <see cref="Contracts.Transport.GossipBatch"/>. A record is stored only after it is merged.
 /// </param>
@@ -18,6 +19,7 @@ internal sealed record ReplicatedSet(
     TimeSpan MaxAge,
     Func<SignedEnvelope, DateTimeOffset, bool> IsAcceptable,
     GossipRateLimit RateLimit,
+    long MaxStrangerBytes,
     IActorRef Consumer
 );
 

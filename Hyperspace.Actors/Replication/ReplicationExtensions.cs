@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -18,18 +19,12 @@ internal static class ReplicationExtensions
 
     /// <summary>
     /// Keeps sets of gossiped records in sync among neighbors, and registers the handler for <c>records.sync</c>. Call this method after registering the actors
-    /// that receive the records. Requires the services <see cref="PeerOptions"/>, <see cref="ISwitch"/>, <see cref="IRpc"/> and <see cref="TimeProvider"/>.
+    /// that receive the records. Requires the services <see cref="PeerOptions"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>,
+    /// <see cref="IPeerDirectory"/> and <see cref="TimeProvider"/>.
     /// </summary>
     /// <param name="builder">The peer's Akka configuration builder.</param>
     /// <param name="sets">A factory for the sets to replicate.</param>
-    /// <param name="isTrusted">
-    /// A factory for the predicate that returns whether an author is trusted. Records from trusted authors have a separate quota.
-    /// </param>
-    public static AkkaConfigurationBuilder WithReplicatedSets(
-        this AkkaConfigurationBuilder builder,
-        Func<IActorRegistry, IReadOnlyList<ReplicatedSet>> sets,
-        Func<Akka.DependencyInjection.IDependencyResolver, Func<string, bool>> isTrusted
-    ) =>
+    public static AkkaConfigurationBuilder WithReplicatedSets(this AkkaConfigurationBuilder builder, Func<IActorRegistry, IReadOnlyList<ReplicatedSet>> sets) =>
         builder.WithActors(
             (system, registry, resolver) =>
             {
@@ -45,7 +40,7 @@ internal static class ReplicationExtensions
                         "ratings and settlements"
                     ),
                     registry.Get<ActorKeys.Gossip>(),
-                    isTrusted(resolver),
+                    resolver.GetService<IPeerDirectory>(),
                     options.Learning.SyncInterval,
                     resolver.GetService<TimeProvider>(),
                     Random.Shared

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Libp2p;
 
@@ -16,7 +17,7 @@ internal interface ISignedRecord
 /// <param name="Network">The switch that provides the connected peers.</param>
 /// <param name="Sync">The client that syncs with neighbors.</param>
 /// <param name="Gossip">The gossip actor.</param>
-/// <param name="IsTrusted">A predicate that returns whether an author is trusted. Records from trusted authors have a separate quota.</param>
+/// <param name="Directory">The user's trust decisions. Records from trusted authors have a separate quota.</param>
 /// <param name="SyncInterval">The average interval between syncs with a random neighbor.</param>
 /// <param name="Time">The time source.</param>
 /// <param name="Random">The random number generator for choosing neighbors and adding jitter.</param>
@@ -25,7 +26,7 @@ internal sealed record ReplicationServices(
     ISwitch Network,
     SyncClient Sync,
     IActorRef Gossip,
-    Func<string, bool> IsTrusted,
+    IPeerDirectory Directory,
     TimeSpan SyncInterval,
     TimeProvider Time,
     Random Random

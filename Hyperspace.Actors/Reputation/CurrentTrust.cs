@@ -1,14 +1,18 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Contracts.Circles;
+
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>Provides thread-safe access to the reputation actor's latest trust table.</summary>
+/// <summary>Provides thread-safe access to the reputation actor's latest trust table. The user's decisions override the table's weights.</summary>
 /// <param name="self">This peer's id.</param>
-internal sealed class CurrentTrust(string self) : ITrust
+/// <param name="directory">The user's trust decisions, or null if only evidence counts.</param>
+internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null) : ITrust
 {
     // Grant no provisional trust until the journal is recovered, because an author may already be known to lie.
     private volatile Entry _current = new(TrustTable.From(ReputationState.Empty(self, confirmations: 0), DateTimeOffset.MinValue), 0);
 
     /// <inheritdoc/>
-    public long Version => _current.Version;
+    public long Version => _current.Version + (directory?.Version ?? 0);
 
     /// <summary>A callback that is invoked with each new table. Set it before the first update.</summary>
     public Action<TrustTable>? Changed { get; set; }
@@ -16,14 +20,23 @@ internal sealed class CurrentTrust(string self) : ITrust
     /// <summary>The latest trust table.</summary>
     public TrustTable Table => _current.Table;
 
-    /// <inheritdoc/>
-    public double GetWeight(string peerId) => _current.Table.GetWeight(peerId);
+    /// <summary>Returns 1 for a circle member or a trusted peer, 0 for a blocked peer, and null for a stranger, whose weight depends on evidence.</summary>
+    public static double? GetAssignedWeight(IPeerDirectory? directory, string peerId) =>
+        directory?.GetRelation(peerId) switch
+        {
+            null or PeerRelation.Stranger => null,
+            PeerRelation.Blocked => 0,
+            _ => 1,
+        };
 
     /// <inheritdoc/>
-    public double GetEarnedWeight(string peerId) => _current.Table.GetEarnedWeight(peerId);
+    public double GetWeight(string peerId) => GetAssignedWeight(directory, peerId) ?? _current.Table.GetWeight(peerId);
 
     /// <inheritdoc/>
-    public double GetWitnessWeight(string peerId) => _current.Table.GetWitnessWeight(peerId);
+    public double GetEarnedWeight(string peerId) => GetAssignedWeight(directory, peerId) ?? _current.Table.GetEarnedWeight(peerId);
+
+    /// <inheritdoc/>
+    public double GetWitnessWeight(string peerId) => GetAssignedWeight(directory, peerId) ?? _current.Table.GetWitnessWeight(peerId);
 
     /// <inheritdoc/>
     public double GetReputation(string peerId) => _current.Table.GetReputation(peerId);

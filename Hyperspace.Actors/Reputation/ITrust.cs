@@ -9,8 +9,8 @@ internal interface ITrust
     long Version { get; }
 
     /// <summary>
-    /// Returns the weight, from 0 to 1, that is given to the outcomes that a peer publishes. The local peer has a weight of 1. The weight is 0 for a known
-    /// liar, and for a peer that is quarantined until others confirm its outcomes.
+    /// Returns the weight, from 0 to 1, that is given to the outcomes that a peer publishes. The local peer, circle members and trusted peers have a
+    /// weight of 1. The weight is 0 for a blocked peer, a known liar, and a stranger that is quarantined until others confirm its outcomes.
     /// </summary>
     double GetWeight(string peerId);
 

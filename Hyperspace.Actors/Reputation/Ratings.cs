@@ -1,9 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -26,6 +28,9 @@ internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, Serv
     /// an agent rates the call, the value is derived from that rating instead.
     /// </summary>
     public double FailureWeight { get; init; }
+
+    /// <summary>The peers that may receive ratings of the call, as decided when the call ended. A rating discloses the payment.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
 }
 
 /// <summary>A rating that was verified together with its receipt.</summary>
@@ -40,7 +45,11 @@ public static class Ratings
     /// <summary>The maximum size in bytes of a rating's envelope, including the embedded receipt.</summary>
     public const int MaxBytes = 2048;
 
+    /// <summary>The tool name in the receipt for a tool that is not public. The payer can publish a receipt.</summary>
+    public const string HiddenToolName = "-";
+
     private const int MaxReceiptBytes = 1024;
+    private const long MaxStrangerBytes = StrangerLimits.MaxRatingBytes * 22 / 100;
     private const int Scale = 100;
     private const int CounterBits = 16;
     private const int SessionTagBytes = 16;
@@ -109,10 +118,12 @@ public static class Ratings
             {
                 Receipt = UnsafeByteOperations.UnsafeWrap(receipt.Bytes),
                 Value = (int)Math.Round(value * Scale),
-                Session = receipt.SessionId is { } session ? ByteString.CopyFrom(ComputeSessionTag(session)) : ByteString.Empty,
+                Session = receipt.SessionId is { } session ? ByteString.CopyFrom(ComputeSessionTag(payer, session)) : ByteString.Empty,
                 Scope = scope,
             }.ToByteArray(),
-            time
+            time,
+            audience: receipt.Audience,
+            slot: receipt.Audience.IsPublic ? "" : GetSlot(receipt, scope)
         );
 
     /// <summary>
@@ -169,14 +180,23 @@ public static class Ratings
 
     /// <summary>Creates the definition of the replicated set of ratings.</summary>
     internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
-        new(SetName, Topics.Reputation, MaxAge, IsAcceptable, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), consumer);
+        new(SetName, Topics.Reputation, MaxAge, IsAcceptable, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), MaxStrangerBytes, consumer);
 
-    private static bool IsAcceptable(SignedEnvelope envelope, DateTimeOffset now) =>
+    /// <summary>Reads a rating from a verified circle record. Returns null if the rating is invalid or too old.</summary>
+    internal static VerifiedRating? ReadVerified(SignedEnvelope envelope, DateTimeOffset now) =>
         envelope.Type == EnvelopeTypes.Rating
         && envelope.Bytes.Length <= MaxBytes
         && HasValidPayload(envelope)
         && Read(envelope, out _) is { } verified
-        && ValidateTime(verified, now).Length == 0;
+        && ValidateTime(verified, now).Length == 0
+            ? verified
+            : null;
+
+    private static bool IsAcceptable(SignedEnvelope envelope, DateTimeOffset now) => ReadVerified(envelope, now) is not null;
+
+    // Peers count only a rater's latest ratings, so a fixed number of slots bounds the circle's records. An automatic rating never replaces an agent's rating.
+    private static string GetSlot(VerifiedReceipt receipt, RatingScope scope) =>
+        $"rating/{receipt.Payee}/{(int)scope}/{SHA256.HashData(Encoding.UTF8.GetBytes(receipt.Content.RequestId))[0] % (2 * RatingBook.MaxPerRater)}";
 
     private static VerifiedRating? Read(SignedEnvelope envelope, out string reason)
     {
@@ -224,9 +244,12 @@ public static class Ratings
     internal static RatingEntry CreateEntry(VerifiedReceipt receipt, double value, HybridTime time) =>
         new(receipt.Content.RequestId, value, receipt.Content.AmountMicro, receipt.PaidAt, EncodeStamp(time));
 
-    /// <summary>Computes a tag that groups a payer's calls by session without revealing the session id.</summary>
-    private static ReadOnlySpan<byte> ComputeSessionTag(string session) =>
-        SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace-session:" + session)).AsSpan(0, SessionTagBytes);
+    /// <summary>
+    /// Computes a tag that groups a payer's calls by session. A session ID can derive from a guessable idempotency key, so the tag is the hash of a
+    /// deterministic signature that only the payer can compute.
+    /// </summary>
+    private static ReadOnlySpan<byte> ComputeSessionTag(PeerIdentity payer, string session) =>
+        SHA256.HashData(payer.Keys.Sign(Encoding.UTF8.GetBytes("hyperspace-session:" + session))).AsSpan(0, SessionTagBytes);
 
     /// <summary>Encodes a hybrid logical clock time as a single number that sorts in the same order.</summary>
     internal static ulong EncodeStamp(HybridTime time) => (time.WallMs << CounterBits) | Math.Min(time.Counter, (1u << CounterBits) - 1);

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -15,15 +16,16 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>
 /// The persistent actor that collects evidence about remote peers and uses it to update <see cref="CurrentTrust"/>. There are three kinds of evidence about a
 /// remote peer. The first two are the results of calls to that peer and the ratings that it received. The third is how well the outcomes that it publishes
-/// match local observations. The actor also gossips the local peer's ratings of paid calls. There is one instance per process.
+/// match local observations. The actor also shares the local peer's ratings of paid calls. There is one instance per process.
 /// </summary>
-internal sealed class ReputationActor : JournaledActor, IWithTimers
+internal sealed partial class ReputationActor : JournaledActor, IWithTimers
 {
     private const int EventsPerSnapshot = 500;
     private const int MaxReplays = 4096;
     private const int MaxRatedPeers = 4096;
     private const int MaxCallsPerWrite = 16;
     private static readonly TimeSpan CallFlushInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MergeTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RatingWindow = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ReplayInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TrustUpdateDelay = TimeSpan.FromMilliseconds(200);
@@ -37,9 +39,23 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private readonly AuthorRateLimiter _autoRatingLimiter = new(perWindow: 1, RatingWindow, MaxRatedPeers);
     private readonly Dictionary<string, ReputationCommands.Replayed> _pendingReplays = new(StringComparer.Ordinal);
     private readonly List<ReputationCommands.CallCompleted> _pendingCalls = [];
+    private readonly ShareMode _share;
+    private readonly IPeerDirectory? _directory;
+    private readonly ICircleRecords? _circleRecords;
+    private readonly Action _onDirectoryChanged;
+    private IDisposable? _circleRatings;
     private ReputationState _state;
 
-    public ReputationActor(PeerIdentity identity, HybridClock clock, TimeProvider time, LearningOptions options, CurrentTrust current, IActorRef gossip)
+    public ReputationActor(
+        PeerIdentity identity,
+        HybridClock clock,
+        TimeProvider time,
+        PeerOptions options,
+        CurrentTrust current,
+        IActorRef gossip,
+        IPeerDirectory? directory,
+        ICircleRecords? circleRecords
+    )
         : base("reputation", Journals.Default)
     {
         _identity = identity;
@@ -47,10 +63,17 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         _time = time;
         _currentTrust = current;
         _gossip = gossip;
-        var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Confirmations);
+        (_share, _directory, _circleRecords) = (options.Share, directory, circleRecords);
+        var self = Self;
+        _onDirectoryChanged = () => self.Tell(TrustUpdateDue.Instance);
+        var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Learning.Confirmations, directory);
         _state = empty;
 
-        Recover<IReputationEvent>(e => _state = _state.Apply(e));
+        Recover<IReputationEvent>(e =>
+        {
+            _state = _state.Apply(e);
+            _strangerEntries += CountStrangerEntries(e);
+        });
         Recover<SnapshotOffer>(offer => _state = ((ReputationSnapshot)offer.Snapshot).Restore(empty));
         Recover<RecoveryCompleted>(_ => OnRecoveryCompleted());
 
@@ -72,7 +95,14 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
             UpdateTrust();
             Sender.Tell(new PeerReputations([.. get.PeerIds.Select(GetReputation)]));
         });
-        Command<GossipBatch>(OnGossip);
+        CommandAfterCalls<Flush>(_ => SaveDeferredEvidence(Sender));
+        Command<SnapshotDue>(_ => SaveDeferredEvidence(ActorRefs.Nobody));
+        Command<GossipBatch>(batch => OnRatings(batch.Messages.Select(message => Ratings.Topic.GetRecord(message, _time.GetUtcNow()))));
+        Command<CircleRatings>(batch =>
+            OnRatings(
+                batch.Records.Select(r => SignedEnvelope.OpenStored(r.Bytes, r.Id) is { } record ? Ratings.ReadVerified(record, _time.GetUtcNow()) : null)
+            )
+        );
         Command<TrustUpdateDue>(_ => UpdateTrust());
         Command<GossipPublished>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Gossip rejected a rating message: {0}", refusal.Message));
@@ -82,7 +112,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         new(
             peerId,
             _currentTrust.Table.GetReputation(peerId),
-            _state.GetEvidence(peerId).LieDetectedAt is not null && _currentTrust.Table.GetEarnedWeight(peerId) == 0
+            _state.GetEvidence(peerId).LieDetectedAt is not null && _currentTrust.GetEarnedWeight(peerId) == 0
         );
 
     /// <summary>The refusal that is returned while the journal is not writable.</summary>
@@ -95,10 +125,27 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
 
     protected override object WriteFailedReply => JournalFailed;
 
+    protected override void PostStop()
+    {
+        _directory?.Changed -= _onDirectoryChanged;
+        _circleRatings?.Dispose();
+        base.PostStop();
+    }
+
     private void OnRecoveryCompleted()
     {
         UpdateTrust();
         Timers.StartPeriodicTimer(nameof(TrustUpdateInterval), TrustUpdateDue.Instance, TrustUpdateInterval);
+        _directory?.Changed += _onDirectoryChanged;
+        var self = Self;
+        _circleRatings = _circleRecords?.Subscribe("reputation", [EnvelopeTypes.Rating], async (records, cancellationToken) =>
+        {
+            var batch = new CircleRatings([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]);
+            if (await self.Ask<object>(batch, MergeTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
+            {
+                throw new IOException(refusal.Message);
+            }
+        });
     }
 
     /// <summary>
@@ -129,11 +176,8 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     {
         if (update is not null)
         {
-            Persist(update, e =>
-            {
-                Apply(e);
-                UpdateTrust();
-            });
+            var byStranger = update.Replays.ToLookup(replay => _state.IsStranger(replay.PeerId));
+            PersistWithinQuota([.. byStranger.Select(replays => update with { Replays = [.. replays] })], UpdateTrust);
         }
     }
 
@@ -171,7 +215,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     {
         Apply(call);
         ScheduleTrustUpdate();
-        if (call.Receipt is { } receipt && _autoRatingLimiter.TryAcquire(call.PeerId, call.At))
+        if (call.Receipt is { } receipt && (_share != ShareMode.None || !receipt.Audience.IsPublic) && _autoRatingLimiter.TryAcquire(call.PeerId, call.At))
         {
             Publish(receipt, Ratings.Seal(_identity, receipt, call.Ok ? 1 : -1, _clock.Next()));
         }
@@ -199,17 +243,12 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         });
     }
 
-    private void OnGossip(GossipBatch batch)
+    private void OnRatings(IEnumerable<VerifiedRating?> ratings)
     {
         var now = _time.GetUtcNow();
         var accepted = new List<RatingAccepted>();
         var state = _state;
-        foreach (
-            var verified in batch
-                .Messages.Select(message => Ratings.Topic.GetRecord(message, now))
-                .OfType<VerifiedRating>()
-                .Where(verified => verified.Rater != _state.Self)
-        )
+        foreach (var verified in ratings.OfType<VerifiedRating>().Where(verified => verified.Rater != _state.Self))
         {
             if (state.Decide(verified, now) is { } evt)
             {
@@ -224,7 +263,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
             return;
         }
 
-        PersistAllFor(Sender, accepted, Apply, () =>
+        PersistWithinQuota(accepted, () =>
         {
             ScheduleTrustUpdate();
             Sender.Tell(Akka.Done.Instance);
@@ -233,6 +272,12 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
 
     private void Publish(VerifiedReceipt receipt, SignedEnvelope rating)
     {
+        if (!rating.Audience.IsPublic)
+        {
+            _ = _circleRecords?.PublishAsync(rating);
+            return;
+        }
+
         var bytes = rating.Bytes.ToArray();
         _gossip.Tell(new GossipCommands.Publish(Topics.ReputationFor(receipt.Payee), bytes));
         _gossip.Tell(new GossipCommands.Publish(Topics.Reputation, bytes));
@@ -241,7 +286,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private void Apply(IReputationEvent e)
     {
         _state = _state.Apply(e);
-        SaveSnapshotEvery(EventsPerSnapshot, () => ReputationSnapshot.FromState(_state));
+        SaveSnapshotEvery(EventsPerSnapshot, CreateSnapshot);
     }
 
     private void ScheduleTrustUpdate()
@@ -253,6 +298,11 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     }
 
     private void UpdateTrust() => _currentTrust.Update(TrustTable.From(_state, _time.GetUtcNow()));
+
+    /// <summary>Persists the pending calls and the evidence that is held only in memory. The reply is <see cref="Akka.Done"/>.</summary>
+    public sealed record Flush;
+
+    private sealed record CircleRatings(IReadOnlyList<(string Id, byte[] Bytes)> Records);
 
     private sealed record ReplayDue(string Source);
 

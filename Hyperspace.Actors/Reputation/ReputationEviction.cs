@@ -62,6 +62,37 @@ internal static class ReputationEviction
             .ToLookup(r => r.Rating.Ratee, r => (r.Rating.Rater, r.Rating.Entry.ReceiptId), StringComparer.Ordinal);
     }
 
+    /// <summary>Returns the evidence to include in a snapshot. See <see cref="ReputationLimits.MaxStoredStrangerEntries"/>.</summary>
+    public static IReadOnlyDictionary<string, PeerEvidence> SelectForDisk(ReputationState state, DateTimeOffset now)
+    {
+        const int Limit = ReputationLimits.MaxStoredStrangerEntries;
+        var isTrusted = CreateTrustPredicate(state, now);
+        var peers = state.Peers.ToDictionary(StringComparer.Ordinal);
+        var strangers = state
+            .Peers.Where(p => state.IsStranger(p.Key) && p.Value.Ratings.Raters.Keys.All(state.IsStranger))
+            .Select(p => (Id: p.Key, Worth: GetPriority(p.Value, state.Self, isTrusted)))
+            .Where(p => p.Worth.Kind < LocalCallsPriority)
+            .OrderByDescending(p => p.Worth);
+        foreach (var (id, _) in strangers.Skip(Limit))
+        {
+            peers.Remove(id);
+        }
+
+        var surplus = peers
+            .SelectMany(p =>
+                p.Value.Ratings.Raters.Where(r => state.IsStranger(r.Key)).SelectMany(r => r.Value.Values.Select(e => (Ratee: p.Key, Rater: r.Key, Entry: e)))
+            )
+            .OrderByDescending(r => (isTrusted(r.Rater), r.Entry.Stamp))
+            .Skip(Limit)
+            .ToLookup(r => r.Ratee, r => (r.Rater, r.Entry.ReceiptId), StringComparer.Ordinal);
+        foreach (var ratings in surplus)
+        {
+            peers[ratings.Key] = peers[ratings.Key] with { Ratings = peers[ratings.Key].Ratings.Without(ratings) };
+        }
+
+        return peers;
+    }
+
     private static (int Kind, double Count) GetPriority(PeerEvidence record, string self, Func<string, bool> isTrusted) =>
         record switch
         {

@@ -9,9 +9,9 @@ internal static class ReputationExplainer
     /// <summary>Creates a report on a peer's reputation, with one explanation for each kind of evidence on record.</summary>
     public static ReputationView Explain(ReputationState state, TrustTable table, string peerId, DateTimeOffset now)
     {
-        var (record, weight) = (state.GetEvidence(peerId), table.GetWeight(peerId));
+        var (record, weight) = (state.GetEvidence(peerId), state.GetAssignedWeight(peerId) ?? table.GetWeight(peerId));
         var earned = table.GetEarnedWeight(peerId);
-        var (calls, ratings, _) = TrustTable.GetProviderEvidence(record, earned, record.Ratings.GetWeightedTally(table.GetEarnedWeight, now), now);
+        var (calls, ratings, _) = TrustTable.GetProviderEvidence(record, earned, state.GetRatings(peerId, table.GetEarnedWeight, now), now);
         List<ReputationReason> reasons = [];
         if (peerId == state.Self)
         {
@@ -83,7 +83,7 @@ internal static class ReputationExplainer
             );
         }
 
-        if (record.LieDetectedAt is { } caught)
+        if (state.GetAssignedWeight(peerId) is null && record.LieDetectedAt is { } caught)
         {
             reasons.Add(
                 CreateReason(
@@ -96,13 +96,16 @@ internal static class ReputationExplainer
             );
         }
 
-        reasons.Add(CreateReason("quarantine", default, DescribeWeight(state, record, earned, weight)));
+        reasons.Add(CreateReason("quarantine", default, DescribeWeight(state, peerId, record, earned, weight)));
         return new ReputationView(peerId, table.GetReputation(peerId), weight, weight == 0, reasons);
     }
 
-    private static string DescribeWeight(ReputationState state, PeerEvidence record, double earned, double weight) =>
+    private static string DescribeWeight(ReputationState state, string peerId, PeerEvidence record, double earned, double weight) =>
         (earned, weight) switch
         {
+            _ when state.GetAssignedWeight(peerId) is { } assigned => assigned > 0
+                ? "The peer is a circle member or a trusted peer, so the outcomes that it reports have full weight."
+                : "The peer is blocked, so the outcomes that it reports are ignored.",
             (> 0, _) => $"The outcomes that the peer reports are given a trust weight of {weight:0.##}.",
             (_, > 0) => $"No other peer can confirm the peer yet, so the outcomes that it reports are given a provisional trust weight of {weight:0.##}.",
             _ when record.LieDetectedAt is not null =>

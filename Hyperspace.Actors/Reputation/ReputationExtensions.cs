@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -20,7 +21,7 @@ public static class ReputationExtensions
     /// <summary>Registers <see cref="ITrust"/> as a service that any component can read.</summary>
     public static IServiceCollection AddTrust(this IServiceCollection services) =>
         services
-            .AddSingleton(s => new CurrentTrust(s.GetRequiredService<PeerIdentity>().PeerId.ToString()))
+            .AddSingleton(s => new CurrentTrust(s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetService<IPeerDirectory>()))
             .AddSingleton<ITrust>(s => s.GetRequiredService<CurrentTrust>());
 
     /// <summary>
@@ -47,21 +48,22 @@ public static class ReputationExtensions
                             resolver.GetService<PeerIdentity>(),
                             resolver.GetService<HybridClock>(),
                             resolver.GetService<TimeProvider>(),
-                            resolver.GetService<PeerOptions>().Learning,
+                            resolver.GetService<PeerOptions>(),
                             resolver.GetService<CurrentTrust>(),
-                            gossip
+                            gossip,
+                            resolver.GetService<IPeerDirectory>(),
+                            resolver.GetService<ICircleRecords>()
                         )
                     );
                     registry.Register<ActorKeys.Reputation>(
                         system.ActorOf(Supervision.RestartAfterStop(actor, "peers", ReputationActor.JournalFailed), "reputation")
                     );
 
-                    // The actor persists its pending calls before it replies, so this query flushes them.
                     CoordinatedShutdown
                         .Get(system)
                         .AddTask(CoordinatedShutdown.PhaseBeforeClusterShutdown, "write-reputation", async () =>
                         {
-                            await registry.Get<ActorKeys.Reputation>().Ask(new ReputationCommands.GetReputations([]), StopTimeout).ConfigureAwait(false);
+                            await registry.Get<ActorKeys.Reputation>().Ask(new ReputationActor.Flush(), StopTimeout).ConfigureAwait(false);
                             return Akka.Done.Instance;
                         });
                 }

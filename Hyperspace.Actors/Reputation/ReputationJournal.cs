@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation.Journal;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -9,8 +10,8 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>A snapshot of the reputation state. Use <see cref="Restore"/> to convert it back.</summary>
 internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEvidence> Peers, IReadOnlyList<VerifiedReceipt> Receipts)
 {
-    /// <summary>Creates a snapshot of the state.</summary>
-    public static ReputationSnapshot FromState(ReputationState state) => new(state.Peers, state.Receipts);
+    /// <summary>Creates a snapshot of the state. Only a limited part of the evidence that strangers supplied is included.</summary>
+    public static ReputationSnapshot FromState(ReputationState state, DateTimeOffset now) => new(ReputationEviction.SelectForDisk(state, now), state.Receipts);
 
     /// <summary>
     /// Restores the reputation state from the snapshot. <paramref name="empty"/> is an empty state that supplies the local peer id and the options.
@@ -53,8 +54,9 @@ internal static class ReputationJournal
                     AtTicks = e.At.UtcTicks,
                     Receipt = e.Receipt is { } receipt ? ByteString.CopyFrom(receipt.Bytes.Span) : ByteString.Empty,
                     SessionId = e.Receipt?.SessionId ?? "",
+                    Audience = e.Receipt?.Audience.Value ?? "",
                 },
-                m => new CallRecorded(m.PeerId, m.Ok, m.Paid, FromTicks(m.AtTicks), m.Receipt.IsEmpty ? null : ReadReceipt(m.Receipt, m.SessionId))
+                m => new CallRecorded(m.PeerId, m.Ok, m.Paid, FromTicks(m.AtTicks), m.Receipt.IsEmpty ? null : ReadReceipt(m.Receipt, m.SessionId, m.Audience))
             )
             .Map<RatingAccepted, RatingTakenV1>(
                 "reputation-rating:1",
@@ -86,6 +88,7 @@ internal static class ReputationJournal
                     Envelope = ByteString.CopyFrom(r.Bytes.Span),
                     SessionId = r.SessionId ?? "",
                     Against = r.FailureWeight,
+                    Audience = r.Audience.Value,
                 }),
             },
         };
@@ -93,7 +96,7 @@ internal static class ReputationJournal
     private static ReputationSnapshot ConvertSnapshot(ReputationSnapshotV1 message) =>
         new(
             message.Peers.ToDictionary(p => p.PeerId, ConvertPeer, StringComparer.Ordinal),
-            [.. message.Receipts.Select(r => ReadReceipt(r.Envelope, r.SessionId) with { FailureWeight = r.Against })]
+            [.. message.Receipts.Select(r => ReadReceipt(r.Envelope, r.SessionId, r.Audience) with { FailureWeight = r.Against })]
         );
 
     private static PeerV1 ConvertPeer(string peerId, PeerEvidence record) =>
@@ -149,11 +152,12 @@ internal static class ReputationJournal
     private static DateTimeOffset FromTicks(long ticks) => new(ticks, TimeSpan.Zero);
 
     /// <summary>Reads a receipt that was verified before it was persisted.</summary>
-    private static VerifiedReceipt ReadReceipt(ByteString envelope, string sessionId) =>
+    private static VerifiedReceipt ReadReceipt(ByteString envelope, string sessionId, string audience) =>
         Ratings.ReadReceipt(envelope.Memory, out var reason) is { } receipt
             ? receipt with
             {
                 SessionId = sessionId.Length > 0 ? sessionId : null,
+                Audience = Audience.FromWire(audience) ?? Audience.Private,
             }
             : throw new InvalidDataException($"The journal contains a receipt that fails verification ({reason}). Restore the data directory from a backup.");
 }

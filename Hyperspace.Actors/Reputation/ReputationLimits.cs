@@ -14,4 +14,13 @@ internal static class ReputationLimits
     /// evicted first.
     /// </summary>
     public const int MaxReceipts = 512;
+
+    /// <summary>
+    /// The maximum number of strangers, and of ratings by strangers, in a snapshot or in the events that follow it. Further evidence is held in memory. Peers
+    /// that this peer has called or rated do not count.
+    /// </summary>
+    public const int MaxStoredStrangerEntries = 256;
+
+    /// <summary>The maximum number of journal writes that strangers' evidence can cause between two snapshots.</summary>
+    public const int MaxStrangerWrites = 12;
 }

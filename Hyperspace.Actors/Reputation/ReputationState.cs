@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Access;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -19,24 +21,24 @@ internal sealed class ReputationState
     private readonly ImmutableDictionary<string, PeerEvidence> _peers;
     private readonly int _ratingCount;
     private readonly ReceiptHistory _receipts;
+    private readonly Settings _settings;
 
-    private ReputationState(string self, int confirmations, ImmutableDictionary<string, PeerEvidence> peers, int ratings, ReceiptHistory receipts)
+    private ReputationState(Settings settings, ImmutableDictionary<string, PeerEvidence> peers, int ratings, ReceiptHistory receipts)
     {
-        Self = self;
-        RequiredConfirmations = confirmations;
+        _settings = settings;
         _peers = peers;
         _ratingCount = ratings;
         _receipts = receipts;
     }
 
     /// <summary>This peer's id. A peer always trusts itself and never rates itself.</summary>
-    public string Self { get; }
+    public string Self => _settings.Self;
 
     /// <summary>
     /// The number of peers that must agree with an author's published outcomes before the author counts as confirmed. The outcomes of unconfirmed authors are
     /// ignored (quarantined), but only once the local peer trusts at least this many peers.
     /// </summary>
-    public int RequiredConfirmations { get; }
+    public int RequiredConfirmations => _settings.Confirmations;
 
     /// <summary>The evidence, by peer id.</summary>
     public IReadOnlyDictionary<string, PeerEvidence> Peers => _peers;
@@ -45,14 +47,32 @@ internal sealed class ReputationState
     public ImmutableList<VerifiedReceipt> Receipts => _receipts.OldestFirst;
 
     /// <summary>Creates a state with no evidence.</summary>
-    public static ReputationState Empty(string self, int confirmations) =>
-        new(self, confirmations, ImmutableDictionary.Create<string, PeerEvidence>(StringComparer.Ordinal), 0, ReceiptHistory.Empty);
+    /// <param name="self">This peer's id.</param>
+    /// <param name="confirmations">The value of <see cref="RequiredConfirmations"/>.</param>
+    /// <param name="directory">The user's trust decisions, or null if only evidence counts.</param>
+    public static ReputationState Empty(string self, int confirmations, IPeerDirectory? directory = null) =>
+        new(new Settings(self, confirmations, directory), ImmutableDictionary.Create<string, PeerEvidence>(StringComparer.Ordinal), 0, ReceiptHistory.Empty);
 
     /// <summary>Returns the evidence about a peer, which is empty for an unknown peer.</summary>
     public PeerEvidence GetEvidence(string peerId) => _peers.GetValueOrDefault(peerId) ?? PeerEvidence.Empty;
 
-    /// <summary>Returns true if a peer has earned any trust.</summary>
-    public bool IsTrusted(string peerId, DateTimeOffset now) => peerId == Self || TrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now) > 0;
+    /// <inheritdoc cref="CurrentTrust.GetAssignedWeight"/>
+    public double? GetAssignedWeight(string peerId) => CurrentTrust.GetAssignedWeight(_settings.Directory, peerId);
+
+    /// <summary>Returns whether a peer is subject to the quotas for strangers.</summary>
+    public bool IsStranger(string peerId) => peerId != Self && _settings.Directory?.IsTrusted(peerId) == false;
+
+    /// <summary>Returns true if the user trusts a peer, or if the peer has earned any trust and is not blocked.</summary>
+    public bool IsTrusted(string peerId, DateTimeOffset now) =>
+        peerId == Self || (GetAssignedWeight(peerId) ?? TrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now)) > 0;
+
+    /// <summary>Returns the ratings that count toward a provider's reputation. Strangers' ratings cannot lower the reputation of a trusted provider.</summary>
+    public Tally GetRatings(string provider, Func<string, double> getEarnedWeight, DateTimeOffset now)
+    {
+        var book = GetEvidence(provider).Ratings;
+        book = GetAssignedWeight(provider) > 0 ? book with { Raters = book.Raters.RemoveRange(book.Raters.Keys.Where(IsStranger)) } : book;
+        return book.GetWeightedTally(rater => GetAssignedWeight(rater) ?? getEarnedWeight(rater), now);
+    }
 
     /// <summary>
     /// Handles a report on the reliability of other peers' published outcomes. Returns the event to persist, or null if nothing changed. The event lists only
@@ -109,7 +129,7 @@ internal sealed class ReputationState
                 command.Ok,
                 command.Paid is not null,
                 now,
-                isValidReceipt ? receipt! with { SessionId = command.SessionId?.Value } : null
+                isValidReceipt ? receipt! with { SessionId = command.SessionId?.Value, Audience = GetAudience(receipt) } : null
             );
     }
 
@@ -172,7 +192,7 @@ internal sealed class ReputationState
         var receipts = Receipts
             .Where(r => command.PeerId is { } peer ? r.Payee == peer : IsInScope(r, GetScope(command), command.SessionId?.Value ?? command.RequestId))
             .GroupBy(r => r.Payee, StringComparer.Ordinal)
-            .Select(g => g.Last())
+            .Select(g => g.Last() with { Audience = GetAudience(g.Last()) })
             .ToList();
         var peers = command.PeerId is { } named ? [named] : receipts.ConvertAll(r => r.Payee);
         return peers.Count == 0
@@ -229,7 +249,11 @@ internal sealed class ReputationState
 
     /// <summary>Returns the state with a receipt added, or the same instance if the receipt is null.</summary>
     public ReputationState WithReceipt(VerifiedReceipt? receipt) =>
-        receipt is null ? this : new ReputationState(Self, RequiredConfirmations, _peers, _ratingCount, _receipts.Add(receipt));
+        receipt is null ? this : new ReputationState(_settings, _peers, _ratingCount, _receipts.Add(receipt));
+
+    // A payment stays in its circle after the payee leaves. An older payment moves into the circle when the payee joins.
+    private Audience GetAudience(VerifiedReceipt receipt) =>
+        receipt.Audience.IsPublic ? _settings.Directory?.GetPaymentAudience(receipt.Payee) ?? Audience.Public : receipt.Audience;
 
     private static bool IsInScope(VerifiedReceipt receipt, RatingScope scope, string? id) =>
         scope switch
@@ -265,7 +289,7 @@ internal sealed class ReputationState
                 ? (record.Calls.Count * against) - record.Calls.Against
                 : Math.Clamp(moved, -record.Calls.Against, record.Calls.For);
         var next = With(rating.Ratee, p => p with { Calls = new Tally(p.Calls.For - moved, p.Calls.Against + moved) });
-        return new ReputationState(Self, RequiredConfirmations, next._peers, next._ratingCount, _receipts with { OldestFirst = receipts.ToImmutable() });
+        return new ReputationState(_settings, next._peers, next._ratingCount, _receipts with { OldestFirst = receipts.ToImmutable() });
     }
 
     /// <summary>
@@ -297,13 +321,7 @@ internal sealed class ReputationState
     {
         var before = GetEvidence(peerId);
         var after = change(before);
-        return new ReputationState(
-            Self,
-            RequiredConfirmations,
-            _peers.SetItem(peerId, after),
-            _ratingCount - before.Ratings.Count + after.Ratings.Count,
-            _receipts
-        );
+        return new ReputationState(_settings, _peers.SetItem(peerId, after), _ratingCount - before.Ratings.Count + after.Ratings.Count, _receipts);
     }
 
     private ReputationState EnforceLimits(DateTimeOffset now)
@@ -312,13 +330,7 @@ internal sealed class ReputationState
         if (_peers.Count > ReputationLimits.MaxPeers)
         {
             var evicted = ReputationEviction.SelectPeers(this, _peers.Count - ReputationLimits.MaxPeers, now).ToList();
-            state = new ReputationState(
-                Self,
-                RequiredConfirmations,
-                _peers.RemoveRange(evicted),
-                _ratingCount - evicted.Sum(p => GetEvidence(p).Ratings.Count),
-                _receipts
-            );
+            state = new ReputationState(_settings, _peers.RemoveRange(evicted), _ratingCount - evicted.Sum(p => GetEvidence(p).Ratings.Count), _receipts);
         }
 
         return state._ratingCount <= ReputationLimits.MaxRatings
@@ -327,4 +339,6 @@ internal sealed class ReputationState
                 .SelectRatings(state, RatingsAfterEviction, now)
                 .Aggregate(state, (current, ratings) => current.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
     }
+
+    private sealed record Settings(string Self, int Confirmations, IPeerDirectory? Directory);
 }

@@ -62,7 +62,7 @@ internal sealed class TrustTable
                 var earned = Earned(p.Key);
                 var weight =
                     earned > 0 || TrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || TrustRules.IsDoubted(p.Value) ? earned : strangerWeight;
-                var (reputation, hasNegative) = ComputeReputation(p.Value, earned, p.Value.Ratings.GetWeightedTally(Earned, now), now);
+                var (reputation, hasNegative) = ComputeReputation(state, p.Key, earned, state.GetRatings(p.Key, Earned, now), now);
                 return new Row(earned, weight, reputation, verified.Contains(p.Key) ? earned : 0, hasNegative);
             },
             StringComparer.Ordinal
@@ -117,10 +117,18 @@ internal sealed class TrustTable
             record.LieDetectedAt is not null && earned == 0 ? new Tally(0, MaxReplayEvidence) : new Tally(earned * MaxReplayEvidence, 0)
         );
 
-    private static (double Reputation, bool HasNegativeEvidence) ComputeReputation(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now)
+    private static (double Reputation, bool HasNegativeEvidence) ComputeReputation(
+        ReputationState state,
+        string peerId,
+        double earned,
+        Tally ratings,
+        DateTimeOffset now
+    )
     {
-        var (calls, rated, replays) = GetProviderEvidence(record, earned, ratings, now);
-        var sum = calls + rated + replays;
+        var (calls, rated, replays) = GetProviderEvidence(state.GetEvidence(peerId), earned, ratings, now);
+
+        // A trusted peer is not a liar, even if its outcomes differ from this peer's.
+        var sum = calls + rated + (state.GetAssignedWeight(peerId) > 0 ? new Tally(replays.For, 0) : replays);
         var reputation = (sum.For + 1) / (sum.Count + 2);
 
         // Exactly 0.5 is reserved for unknown peers.

@@ -177,7 +177,12 @@ public static class ToolsExtensions
         var cluster = PeerCluster.For(system);
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(PriceQuotes));
-        var prices = PriceQuotes.Open(peer.Options.DataDirectory, pricesLog, share: PriceQuotes.Shared.GetWriterFactory(peer.Options, pricesLog));
+        var prices = PriceQuotes.Open(
+            peer.Options.DataDirectory,
+            pricesLog,
+            share: PriceQuotes.Shared.GetWriterFactory(peer.Options, pricesLog),
+            peers: resolver.GetService<IPeerDirectory>()
+        );
         system.CloseAfterTermination(prices.Dispose);
         var outcomes = new ToolResultCache(PaidOutcomes.For(system));
         var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);

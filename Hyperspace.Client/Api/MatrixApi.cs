@@ -4,7 +4,7 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>
 /// Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for
-/// similar tasks across the network.
+/// similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers. The query is not sent.
 /// </summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Types">The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.</param>
@@ -41,19 +41,25 @@ public sealed record MatrixRegister(
 public sealed record MatrixUnregister([AllowedValues("skill", "agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
 
 /// <summary>
-/// Votes on a search result. The vote is gossiped and affects the search rankings of all peers, including this one. A vote for or against this peer's own tool,
-/// skill or agent affects only this peer's rankings.
+/// Votes on a search result. The query goes only to the vote's audience. For a public capability, all peers also receive the number of up and down votes,
+/// unless the peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings.
 /// </summary>
 /// <param name="Vote">The vote: 1 if the result was useful, or -1 if it was not.</param>
 /// <param name="Id">The capability ID, as returned by matrix.search. Pass either id or result.</param>
 /// <param name="Query">The search query. Not required if result comes from matrix.search.</param>
 /// <param name="Result">A complete search result. A result from matrix.search replaces id and query. A result from tool.discover replaces only id.</param>
+/// <param name="Audience">
+/// The peers that receive the query: "private", "public" or a circle's name. The default is the default circle. With "private", no numbers are shared either.
+/// </param>
+/// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
 [Method("matrix.feedback")]
 public sealed record MatrixFeedback(
     [AllowedValues(1, -1)] int Vote,
     [MaxLength(256)] string? Id = null,
     [MaxLength(2048)] string? Query = null,
-    JudgedResult? Result = null
+    JudgedResult? Result = null,
+    [MaxLength(64)] string? Audience = null,
+    [MaxLength(4096)] string? Folder = null
 ) : IRequest<Feedback>;
 
 /// <summary>The search result that a vote applies to.</summary>
@@ -70,10 +76,11 @@ public sealed record JudgedResult([MaxLength(256)] string Id, [MaxLength(2048)] 
 /// <param name="Type">The capability type: "tool", "skill" or "agent".</param>
 /// <param name="Score">The relevance to the query, from 0 to 1.</param>
 /// <param name="Why">An explanation of why the capability matched.</param>
-/// <param name="Description">The description of the capability.</param>
+/// <param name="Description">The description of the capability. A stranger's description is cleaned and shortened to one line.</param>
 /// <param name="Tags">The tags of the capability.</param>
 /// <param name="Provider">The ID of the peer that provides the capability.</param>
 /// <param name="Query">The search query, which matrix.feedback requires.</param>
+/// <param name="Trust">The provider's relation to this peer: "own", "circle", "trusted" or "stranger".</param>
 public sealed record Hit(
     string Id,
     string Name,
@@ -83,7 +90,8 @@ public sealed record Hit(
     string Description,
     IReadOnlyList<string> Tags,
     string Provider,
-    string Query
+    string Query,
+    string Trust
 );
 
 /// <summary>Identifies a skill or agent that was registered or withdrawn.</summary>
@@ -92,4 +100,9 @@ public sealed record CapabilityName(string Id);
 
 /// <summary>The result of a vote.</summary>
 /// <param name="Outcomes">The number of outcomes (votes and runs) that this peer has recorded for the capability, including this vote.</param>
-public sealed record Feedback(ulong Outcomes);
+/// <param name="Audience">
+/// The peers that received the query: "private", "public" or a circle's name. A vote never leaves the audience of its capability, and a vote on an unknown
+/// capability stays private.
+/// </param>
+/// <param name="CountsPublished">Whether all peers receive the vote as a number.</param>
+public sealed record Feedback(ulong Outcomes, string Audience, bool CountsPublished);

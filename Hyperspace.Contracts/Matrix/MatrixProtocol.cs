@@ -30,7 +30,11 @@ public sealed record OutcomeSharing(Audience Audience, bool PublishesCounts)
 /// <param name="Capability">The matching capability.</param>
 /// <param name="Score">The relevance to the query, from 0 to 1.</param>
 /// <param name="Why">A sentence that lists the rankers that matched the capability.</param>
-public sealed record MatrixHit(Capability Capability, double Score, string Why);
+public sealed record MatrixHit(Capability Capability, double Score, string Why)
+{
+    /// <summary>The provider's relation to this peer. A stranger's name and description are cleaned and shortened to one line.</summary>
+    public PeerRelation Relation { get; init; }
+}
 
 /// <summary>Commands for the matrix actor, which searches and ranks tools, skills and agents.</summary>
 public static class MatrixCommands
@@ -77,4 +81,8 @@ public sealed record MatrixHits(IReadOnlyList<MatrixHit> Hits);
 
 /// <summary>Confirms that a vote was persisted and is being published.</summary>
 /// <param name="Outcomes">The number of outcomes (votes and runs) that this peer has recorded for the capability.</param>
-public sealed record MatrixVoteRecorded(ulong Outcomes);
+public sealed record MatrixVoteRecorded(ulong Outcomes)
+{
+    /// <summary>The actual recipients. They are fewer than requested if the capability is unknown, not public, or offered by this peer.</summary>
+    public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
+}

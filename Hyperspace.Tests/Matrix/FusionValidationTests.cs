@@ -25,7 +25,7 @@ public sealed class FusionValidationTests
 
         // Mixtures that use learned outcomes earn no more credit than the keyword-only mixture.
         Assert.Equal(once.Fusion.Credits.AsEnumerable(), often.Fusion.Credits);
-        Assert.Equal(6UL, often.Model.Find(Self, "p/sky").Outcomes);
+        Assert.Equal(6UL, often.Model.Find(OutcomeSource.Private, "p/sky").Outcomes);
     }
 
     [Fact]

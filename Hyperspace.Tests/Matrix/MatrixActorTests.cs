@@ -1,7 +1,11 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Matrix;
@@ -11,6 +15,7 @@ public class MatrixActorTests
 {
     private const string Query = "will it rain tomorrow in Lisbon?";
     private static readonly string Provider = KeyPair.FromSeed([.. Enumerable.Repeat((byte)77, 32)]).PeerId.ToString();
+    private static readonly OutcomeSharing Public = new(Audience.Public, PublishesCounts: true);
     private static readonly Capability Paper = Tool("papers", "Finds research papers about rain, physics and more.");
     private static readonly Capability Sky = Tool("sky", "Knows the sky over every city.");
 
@@ -22,10 +27,10 @@ public class MatrixActorTests
         await using var bob = await mesh.JoinAsync(2);
         Offer(alice, bob);
         Assert.Equal(Paper.Id, (await alice.SearchAsync(Query))[0].Capability.Id);
-        Assert.Equal(new MatrixVoteRecorded(1), await alice.Ask<object>(new MatrixCommands.Feedback(Paper.Id, Query, -1)));
+        Assert.Equal(new MatrixVoteRecorded(1) { Sharing = Public }, await alice.Ask<object>(PublicVote(Paper.Id, Query, -1)));
         for (ulong i = 1; i <= 3; i++)
         {
-            Assert.Equal(new MatrixVoteRecorded(i), await alice.Ask<object>(new MatrixCommands.Feedback(Sky.Id, Query, 1)));
+            Assert.Equal(new MatrixVoteRecorded(i) { Sharing = Public }, await alice.Ask<object>(PublicVote(Sky.Id, Query, 1)));
         }
 
         await EventuallyFirst(bob, "will it rain in Porto tomorrow?", Sky.Id);
@@ -49,7 +54,7 @@ public class MatrixActorTests
         await alice.Ask<RunObserved>(run);
         await alice.Engine.RestartAsync();
         await alice.Ask<RunObserved>(run);
-        Assert.Equal(3UL, (await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1))).Outcomes);
+        Assert.Equal(3UL, (await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1))).Outcomes);
     }
 
     [ThoroughFact]
@@ -61,7 +66,7 @@ public class MatrixActorTests
         Offer(alice, bob);
         for (var i = 0; i < 4; i++)
         {
-            alice.Tell(new MatrixCommands.Observe($"run {i}", Query, [new CapabilityOutcome(Sky.Id, true)]));
+            alice.Tell(new MatrixCommands.Observe($"run {i}", Query, [new CapabilityOutcome(Sky.Id, true)]) { Sharing = Public });
         }
 
         await EventuallyFirst(bob, Query, Sky.Id);
@@ -81,7 +86,7 @@ public class MatrixActorTests
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
         Offer(alice);
-        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, $"send the weather to {Secret}", 1));
+        await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, $"send the weather to {Secret}", 1));
         var published = await Eventually.PollAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
             votes => votes.Count > 0
@@ -91,7 +96,7 @@ public class MatrixActorTests
 
         // A query that exceeds the limit after redaction is rejected instead of truncated.
         var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixGossip.MaxQueryLength / 7));
-        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Feedback(Sky.Id, many, 1))).Code);
+        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(PublicVote(Sky.Id, many, 1))).Code);
     }
 
     [Fact]
@@ -100,11 +105,11 @@ public class MatrixActorTests
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
         Offer(alice);
-        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
-        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
+        await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1));
+        await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1));
         await alice.Engine.RestartAsync();
         Assert.Equal(Sky.Id, (await alice.SearchAsync(Query))[0].Capability.Id);
-        Assert.Equal(new MatrixVoteRecorded(3), await alice.Ask<object>(new MatrixCommands.Feedback(Sky.Id, Query, 1)));
+        Assert.Equal(new MatrixVoteRecorded(3) { Sharing = Public }, await alice.Ask<object>(PublicVote(Sky.Id, Query, 1)));
     }
 
     [Fact]
@@ -112,21 +117,22 @@ public class MatrixActorTests
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
+        Offer(alice);
         string[] own = [$"{alice.Id}/first", $"{alice.Id}/second"];
         alice.Tell(new MatrixMessages.Offered(alice.Id, [.. own.Select(id => Sky with { Id = id, PeerId = alice.Id })], DateTimeOffset.MaxValue));
         foreach (var (favourite, votes) in new[] { (own[0], 2), (own[1], 8) })
         {
             for (var i = 0; i < votes; i++)
             {
-                await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(favourite, Query, 1));
-                await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(own.Single(id => id != favourite), Query, -1));
+                await alice.Ask<MatrixVoteRecorded>(PublicVote(favourite, Query, 1));
+                await alice.Ask<MatrixVoteRecorded>(PublicVote(own.Single(id => id != favourite), Query, -1));
             }
 
-            Assert.Equal(favourite, (await alice.SearchAsync(Query))[0].Capability.Id);
+            Assert.Equal(favourite, (await alice.SearchAsync(Query)).First(hit => hit.Capability.PeerId == alice.Id).Capability.Id);
         }
 
         // Votes are published in order. If this vote is the first to be published, none of the votes on local capabilities was.
-        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
+        await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1));
         var published = await Eventually.PollAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
             votes => votes.Count > 0
@@ -142,9 +148,9 @@ public class MatrixActorTests
         Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Search(" ", [], 10))).Code);
         Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Search("x", ["thing"], 10))).Code);
         Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Search("x", [], 101))).Code);
-        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Feedback(Sky.Id, Query, 2))).Code);
-        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Feedback("sky", Query, 1))).Code);
-        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Feedback(Sky.Id, "?!", 1))).Code);
+        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(PublicVote(Sky.Id, Query, 2))).Code);
+        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(PublicVote("sky", Query, 1))).Code);
+        Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(PublicVote(Sky.Id, "?!", 1))).Code);
     }
 
     [Fact]
@@ -156,6 +162,26 @@ public class MatrixActorTests
         alice.Tell(new MatrixMessages.Offered(Provider, [Paper, Sky with { Id = $"{alice.Id}/sky", PeerId = alice.Id }], DateTimeOffset.MaxValue));
         Assert.Equal([Paper.Id], (await alice.SearchAsync("sky rain papers city")).Select(h => h.Capability.Id));
     }
+
+    [Fact]
+    public async Task Delta_from_before_audiences_is_not_merged()
+    {
+        var mesh = new MatrixMesh();
+        await using var alice = await mesh.JoinAsync(1);
+
+        // The actor subscribes when it starts, and the subscription is asynchronous.
+        await Eventually.TrueAsync(() => alice.IsSubscribed(Topics.MatrixModel));
+        var empty = (await alice.Ask<MatrixMessages.Digest>(new MatrixMessages.GetDigest())).Sha256;
+        foreach (var respectsAudiences in new[] { false, true })
+        {
+            var delta = new MatrixDelta { Sums = { OutcomeSums.Empty.With([7], good: true).ToWire(Sky.Id) }, RespectsAudiences = respectsAudiences };
+            var envelope = SignedEnvelope.Seal(alice.Identity.Keys, EnvelopeTypes.MatrixDelta, delta.ToByteArray(), new HybridTime(1, 0));
+            alice.OnGossip(Topics.MatrixModel, envelope.Bytes.ToArray());
+            Assert.Equal(respectsAudiences, !empty.SequenceEqual((await alice.Ask<MatrixMessages.Digest>(new MatrixMessages.GetDigest())).Sha256));
+        }
+    }
+
+    private static MatrixCommands.Feedback PublicVote(string id, string query, int vote) => new(id, query, vote) { Sharing = Public };
 
     private static Capability Tool(string name, string description) => new($"{Provider}/{name}", "tool", name, description, ["test"], Provider);
 

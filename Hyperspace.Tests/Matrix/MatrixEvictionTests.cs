@@ -19,7 +19,7 @@ public sealed class MatrixEvictionTests
         Assert.Equal(1UL, state.Learn("dora/weather", "rain", good: true, []));
         Assert.Equal(2UL, state.Learn("dora/weather", "rain", good: true, []));
         Assert.Equal(1UL, state.Learn(Self + "/tool", "rain", good: true, []));
-        Assert.Equal(MatrixModel.MaxAuthors + 2, state.Model.Authors.Count);
+        Assert.Equal(MatrixModel.MaxAuthors + 1, state.Model.Authors.Count);
         Assert.Equal(SumsResult.Refused, state.Model.Merge("another", "dora/weather", One));
     }
 

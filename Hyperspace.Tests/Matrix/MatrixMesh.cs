@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -13,6 +14,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning;
 using Microsoft.Extensions.DependencyInjection;
@@ -58,6 +60,14 @@ internal sealed class MatrixMesh
         }
     }
 
+    private sealed class NoCircles : ICircleRecords
+    {
+        public Task<int> PublishAsync(SignedEnvelope record) => Task.FromResult(0);
+
+        public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
+            new CancellationTokenSource();
+    }
+
     internal sealed class Peer(MatrixMesh mesh, int author, LoopbackNetwork network) : IAsyncDisposable
     {
         private readonly ConcurrentDictionary<string, IActorRef> _subscribers = new();
@@ -85,6 +95,7 @@ internal sealed class MatrixMesh
                 services =>
                 {
                     services.AddSingleton(Identity).AddSingleton(new HybridClock(TimeProvider.System)).AddSingleton<IRpc>(Node).AddSingleton<ISwitch>(Node);
+                    services.AddSingleton<IPeerDirectory>(new FakePeerDirectory(Id)).AddSingleton<ICircleRecords>(new NoCircles());
                     if (Embedder is { } model)
                     {
                         services.AddSingleton(_ => new TextEmbedder(model));
@@ -98,6 +109,8 @@ internal sealed class MatrixMesh
         public Task<T> Ask<T>(object message) => Engine.Get<ActorKeys.Matrix>().Ask<T>(message, EngineFixture.Timeout);
 
         public async Task<IReadOnlyList<MatrixHit>> SearchAsync(string query) => (await Ask<MatrixHits>(new MatrixCommands.Search(query, [], 10))).Hits;
+
+        public bool IsSubscribed(string topic) => _subscribers.ContainsKey(topic);
 
         public void OnGossip(string topic, byte[] data)
         {

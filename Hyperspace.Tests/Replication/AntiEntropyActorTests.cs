@@ -3,9 +3,11 @@ using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.Time.Testing;
@@ -105,14 +107,17 @@ public class AntiEntropyActorTests : LongTimeoutTestKit
             TimeSpan.FromDays(1),
             (_, _) => true,
             new GossipRateLimit(PerTrustedAuthor: 10, PerUntrustedAuthor: 1),
+            MaxStrangerBytes: 100_000,
             TestActor
         );
+        var directory = new FakePeerDirectory(others: PeerRelation.Stranger);
+        directory.Set(Trusted.PeerId.ToString(), PeerRelation.Trusted);
         var services = new ReplicationServices(
             null,
             node,
             new SyncClient(node, node, "test.sync"),
             Sys.ActorOf(Props.Empty),
-            author => author == Trusted.PeerId.ToString(),
+            directory,
             TimeSpan.FromHours(1),
             new FakeTimeProvider(DateTimeOffset.UnixEpoch.AddHours(1)),
             new Random(1)

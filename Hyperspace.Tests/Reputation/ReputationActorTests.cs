@@ -1,12 +1,15 @@
 using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Transport;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
@@ -193,7 +196,7 @@ public sealed class ReputationActorTests
                 builder
                     .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Recorder(_published)))))
                     .WithReputation(),
-            services => services.AddSingleton(identity ?? Me).AddSingleton(new HybridClock(_time)).AddSingleton<TimeProvider>(_time).AddTrust()
+            services => services.AddSingleton(identity ?? Me).AddSingleton(new HybridClock(_time)).AddSingleton<TimeProvider>(_time).AddSingleton<IPeerDirectory>(new FakePeerDirectory(others: PeerRelation.Stranger)).AddTrust()
         );
 
     private sealed class Recorder : ReceiveActor

@@ -105,7 +105,7 @@ public sealed class ReputationEvictionTests
         Assert.Equal(state.Peers.Values.Sum(p => p.Ratings.Count), Restored(state).Peers.Values.Sum(p => p.Ratings.Count));
     }
 
-    private static ReputationState Restored(ReputationState state) => ReputationSnapshot.FromState(state).Restore(ReputationState.Empty("me", 2));
+    private static ReputationState Restored(ReputationState state) => ReputationSnapshot.FromState(state, Now).Restore(ReputationState.Empty("me", 2));
 
     private static RatingEntry Entry(string receipt, ulong stamp) => new(receipt, -1, 2_000_000, Now, stamp);
 

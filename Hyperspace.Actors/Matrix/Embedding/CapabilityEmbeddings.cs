@@ -35,7 +35,7 @@ internal sealed class CapabilityEmbeddings
     public bool NeedsQueryVector(string query) => _ranker.Count > 0 && !_queries.ContainsKey(query);
 
     /// <summary>Returns the capabilities nearest to a query, or an empty list if the query's vector is not cached.</summary>
-    public IReadOnlyList<Scored> Rank(string query) => _queries.TryGetValue(query, out var vector) ? _ranker.Rank(vector) : [];
+    public IReadOnlyList<Scored> Rank(string query) => _queries.TryGetValue(query, out var vector) ? _ranker.Rank(vector, _index.HitLimit) : [];
 
     /// <summary>Caches a query's vector, evicting the oldest entry if the cache is full.</summary>
     public void PutQuery(string query, float[] vector)
@@ -75,7 +75,8 @@ internal sealed class CapabilityEmbeddings
 
             if (vectors.ElementAtOrDefault(i) is { } vector)
             {
-                _ranker.Put(capability.Id, vector);
+                // A vector is larger than its capability, and would use most of the strangers' disk quota.
+                _ranker.Put(capability.Id, vector, isPersistent: !_index.IsFromStranger(capability.Id));
                 succeeded.Add(capability.Id);
             }
             else

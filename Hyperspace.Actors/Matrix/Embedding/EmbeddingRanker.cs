@@ -33,9 +33,17 @@ internal sealed class EmbeddingRanker
     public bool Contains(string id) => _vectors.ContainsKey(id);
 
     /// <summary>Stores a capability's vector, which must have unit length.</summary>
-    public void Put(string id, float[] vector)
+    /// <param name="id">The capability ID.</param>
+    /// <param name="vector">The capability's embedding.</param>
+    /// <param name="isPersistent">Whether to write the vector to disk. Otherwise the capability is embedded again after a restart.</param>
+    public void Put(string id, float[] vector, bool isPersistent = true)
     {
         _vectors[id] = vector;
+        if (!isPersistent)
+        {
+            return;
+        }
+
         _store.Write(
             "INSERT OR REPLACE INTO embeddings VALUES ($id, $model, $vector)",
             ("$id", id),
@@ -48,7 +56,7 @@ internal sealed class EmbeddingRanker
     public void Remove(string id) => _vectors.Remove(id);
 
     /// <summary>Returns the capabilities nearest to a query vector, best first. Scores are positive cosine similarities.</summary>
-    public IReadOnlyList<Scored> Rank(float[] query) =>
+    public IReadOnlyList<Scored> Rank(float[] query, int limit = CapabilityIndex.MaxHits) =>
         [
             .. _vectors
                 .Where(v => v.Value.Length == query.Length)
@@ -56,6 +64,6 @@ internal sealed class EmbeddingRanker
                 .Where(s => s.Score > 0)
                 .OrderByDescending(s => s.Score)
                 .ThenBy(s => s.Capability, StringComparer.Ordinal)
-                .Take(CapabilityIndex.MaxHits),
+                .Take(limit),
         ];
 }

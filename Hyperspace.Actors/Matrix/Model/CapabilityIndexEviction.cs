@@ -55,7 +55,8 @@ internal sealed class CapabilityIndexEviction(string self)
             : null;
     }
 
-    private static string GetProvider(string id) => id.IndexOf('/', StringComparison.Ordinal) is >= 0 and var end ? id[..end] : id;
+    /// <summary>Returns the peer ID in a capability ID.</summary>
+    public static string GetProvider(string id) => id.IndexOf('/', StringComparison.Ordinal) is >= 0 and var end ? id[..end] : id;
 
     private void Count(string provider, int before, int delta)
     {

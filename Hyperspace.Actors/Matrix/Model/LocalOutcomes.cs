@@ -61,7 +61,7 @@ internal sealed record LocalOutcomes
             .Select(g => (g.Key.Capability, g.First().Terms, Balance: g.Sum(o => o.Good ? 1 : -1)))
             .Where(o => o.Balance != 0)
             .ToLookup(o => o.Capability, o => (o.Terms, Good: o.Balance > 0), StringComparer.Ordinal);
-        foreach (var author in model.Authors.Where(a => a != self && a.Length > 0).Order(StringComparer.Ordinal))
+        foreach (var author in model.Authors.Where(a => a != self && OutcomeSource.IsPublic(a)).Order(StringComparer.Ordinal))
         {
             var tally = default(Tally);
             foreach (var (capability, all) in model.GetSums(author))
@@ -92,12 +92,12 @@ internal sealed record LocalOutcomes
 
     /// <summary>
     /// Uses an author's success and failure counts to predict whether a capability will succeed for a query. Returns null if the author has no counts for any
-    /// word of the query, or if successes and failures cancel out.
+    /// word of the query, or if successes and failures cancel out. Counts without any words predict their more frequent outcome.
     /// </summary>
     public static bool? Predict(OutcomeSums sums, ReadOnlySpan<uint> terms, Func<uint, double> rarity)
     {
-        var balance = 0.0;
         var known = sums.Terms;
+        var balance = known.IsEmpty ? (2.0 * sums.Good) - sums.Outcomes : 0;
         foreach (var term in terms)
         {
             if (known.BinarySearch(term) is >= 0 and var at)

@@ -56,8 +56,8 @@ internal readonly record struct SumsChange(string Author, string Capability, Out
 /// </summary>
 /// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
 /// <remarks>
-/// This peer does not publish outcomes for the capabilities that it offers itself. Those outcomes are stored under an empty author name. Each author has at
-/// most <see cref="MaxCapabilities"/> capabilities. The lowest ids in ordinal order are retained, so that all peers retain the same set. Once there are
+/// An author is a key of <see cref="OutcomeSource"/>: one peer and one audience. Each author has at most <see cref="MaxCapabilities"/> capabilities. The lowest
+/// ids in ordinal order are retained, so that all peers retain the same set. Once there are
 /// <see cref="MaxAuthors"/> authors, new authors are rejected until one is removed.
 /// </remarks>
 internal sealed class MatrixModel(string self = "")
@@ -83,6 +83,9 @@ internal sealed class MatrixModel(string self = "")
     /// <summary>The authors other than this peer, in no particular order.</summary>
     public IEnumerable<string> OtherAuthors => _authors.Keys.Where(a => !IsSelf(a));
 
+    /// <summary>The other peers that have public sums, in no particular order.</summary>
+    public IEnumerable<string> PublicAuthors => OtherAuthors.Where(OutcomeSource.IsPublic);
+
     /// <summary>Whether the author limit has been reached.</summary>
     public bool IsFull => _otherAuthorCount >= MaxAuthors;
 
@@ -103,11 +106,8 @@ internal sealed class MatrixModel(string self = "")
     /// <summary>Returns the approximate memory used by an author's outcome counts.</summary>
     public long GetSize(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Size : 0;
 
-    /// <summary>
-    /// Returns whether an author name refers to this peer. The name matches if it is this peer's id or the empty string. The empty string marks local results
-    /// that have not been published.
-    /// </summary>
-    public bool IsSelf(string author) => author.Length == 0 || author == self;
+    /// <summary>Returns whether an author key refers to this peer, for any audience.</summary>
+    public bool IsSelf(string author) => author.Length == 0 || OutcomeSource.GetPeer(author) == self;
 
     /// <summary>Returns whether an author is the provider of a capability. A provider's reports about its own capabilities are ignored.</summary>
     public static bool IsOfferedBy(string author, string capability) =>
@@ -231,13 +231,11 @@ internal sealed class MatrixModel(string self = "")
         }
     }
 
-    /// <summary>
-    /// Serializes the counts that are shared with other peers. Two peers produce the same bytes if and only if they have the same shared counts.
-    /// </summary>
+    /// <summary>Serializes the public counts. Two peers produce the same bytes if and only if they have the same public counts.</summary>
     public byte[] ToCanonicalBytes()
     {
         using var bytes = new MemoryStream();
-        foreach (var (author, authorSums) in _authors.Where(a => a.Key.Length > 0).OrderBy(a => a.Key, StringComparer.Ordinal))
+        foreach (var (author, authorSums) in _authors.Where(a => OutcomeSource.IsPublic(a.Key)).OrderBy(a => a.Key, StringComparer.Ordinal))
         {
             new MatrixVote { Capability = author }.WriteDelimitedTo(bytes);
             foreach (var (capability, sums) in authorSums.Sums)

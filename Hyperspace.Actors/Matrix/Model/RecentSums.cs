@@ -36,7 +36,7 @@ internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
             _authors.Remove(removed);
         }
 
-        foreach (var author in model.OtherAuthors)
+        foreach (var author in model.PublicAuthors)
         {
             var outcomes = model.GetOutcomeCount(author);
             if (!_authors.TryGetValue(author, out var past))

@@ -28,6 +28,9 @@ internal sealed class RejectedKeys
     /// <summary>Returns whether a key was recently rejected.</summary>
     public bool Contains(ulong key) => _latest.Contains(key) || _earlier.Contains(key);
 
+    /// <summary>Forgets all rejected keys.</summary>
+    public void Clear() => (_earlier, _latest) = ([], []);
+
     /// <summary>Forgets the older of two batches of rejected keys, and starts a new batch.</summary>
     public void Age() => (_earlier, _latest) = (_latest, []);
 }

@@ -1,9 +1,12 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Microsoft.Data.Sqlite;
 
@@ -21,7 +24,7 @@ internal sealed partial class CapabilityIndex
     /// </summary>
     public const int MaxCapabilities = 1 << 17;
 
-    /// <summary>The maximum number of hits that one ranker returns.</summary>
+    /// <summary>The maximum number of hits that one ranker returns, in addition to one for each capability of a stranger.</summary>
     public const int MaxHits = 200;
 
     // Once the query's rarer words match this many capabilities, its more common words are used only for ranking, provided there are enough hits.
@@ -56,10 +59,15 @@ internal sealed partial class CapabilityIndex
     /// <param name="store">The backing store.</param>
     /// <param name="self">The id of this peer, whose own capabilities are always accepted.</param>
     /// <param name="capacity">The maximum number of capabilities.</param>
-    public CapabilityIndex(MatrixStore store, string self = "", int capacity = MaxCapabilities)
+    /// <param name="directory">The user's trust decisions, or null if no provider is a stranger.</param>
+    public CapabilityIndex(MatrixStore store, string self = "", int capacity = MaxCapabilities, IPeerDirectory? directory = null)
     {
-        (_store, _capacity, _shares) = (store, capacity, new CapabilityIndexEviction(self));
-        using (var reader = store.Read("SELECT number, id, expires_ms, vector FROM capabilities ORDER BY number"))
+        (_store, _capacity, _shares, _directory) = (store, capacity, new CapabilityIndexEviction(self), directory);
+        using (
+            var reader = store.Read(
+                "SELECT number, id, expires_ms, vector, length(CAST(name || description || tags AS BLOB)) FROM capabilities ORDER BY number"
+            )
+        )
         {
             while (reader.Read())
             {
@@ -72,6 +80,15 @@ internal sealed partial class CapabilityIndex
 
                 Grow();
                 SetEntry(number, reader.GetString(1), reader.GetInt64(2), MemoryMarshal.Cast<byte, sbyte>((byte[])reader[3]));
+                _bytes[number] = EstimateBytes(_ids[number]!, reader.GetInt32(4));
+            }
+        }
+
+        using (var reader = store.Read("SELECT id, audience FROM audiences"))
+        {
+            while (reader.Read())
+            {
+                _audiences[reader.GetString(0)] = Audience.FromWire(reader.GetString(1)) ?? Audience.Private;
             }
         }
 
@@ -113,6 +130,7 @@ internal sealed partial class CapabilityIndex
     /// <param name="expiresMs">The time at which the capability expires unless it is renewed, in Unix milliseconds.</param>
     public bool Put(Capability capability, long expiresMs)
     {
+        ApplyStrangerQuota();
         var tags = string.Join(' ', capability.Tags);
         var digest = ComputeDigest(capability, tags);
         if (_numbers.TryGetValue(capability.Id, out var number))
@@ -127,14 +145,23 @@ internal sealed partial class CapabilityIndex
                     _store.Write("UPDATE capabilities SET expires_ms = $expires WHERE number = $number", ("$expires", expiresMs), ("$number", number));
                 }
 
+                SetAudience(capability.Id, capability.Audience);
                 return true;
             }
 
             Remove(capability.Id);
         }
-        else if (_numbers.Count >= _capacity)
+
+        var bytes = EstimateBytes(capability.Id, Encoding.UTF8.GetByteCount(capability.Name + capability.Description + tags));
+        var isStranger = IsFromStranger(capability.Id);
+        if (isStranger && !TryFreeStrangerSpace(capability.Id, bytes))
         {
-            if (_shares.FindEvictionCandidate(capability.Id) is not { } evicted)
+            return false;
+        }
+
+        if (_numbers.Count >= _capacity)
+        {
+            if (isStranger || _shares.FindEvictionCandidate(capability.Id) is not { } evicted)
             {
                 return false;
             }
@@ -151,7 +178,13 @@ internal sealed partial class CapabilityIndex
         var (name, body) = (SplitIdentifiers(capability.Name), SplitIdentifiers($"{capability.Description} {tags}"));
         var vector = CharVectors.FromText($"{name} {body}");
         SetEntry(number, capability.Id, expiresMs, vector);
-        _digests[number] = digest;
+        (_digests[number], _bytes[number]) = (digest, bytes);
+        SetAudience(capability.Id, capability.Audience);
+        if (isStranger)
+        {
+            CountStranger(capability.Id, 1);
+        }
+
         _store.Write(
             "INSERT INTO capabilities VALUES ($number, $id, $type, $name, $description, $tags, $peer, $expires, $vector)",
             ("$number", number),
@@ -206,6 +239,12 @@ internal sealed partial class CapabilityIndex
 
         // Delete the embedding even if no embedder is running. A later embedder would otherwise reuse it for a different capability with the same id.
         _store.Write("DELETE FROM embeddings WHERE id = $id", ("$id", id));
+        SetAudience(id, Audience.Public);
+        if (_strangerBytes.ContainsKey(CapabilityIndexEviction.GetProvider(id)))
+        {
+            CountStranger(id, -1);
+        }
+
         _shares.Remove(id);
         _numbers.Remove(id);
         _ids[number] = null;
@@ -247,6 +286,9 @@ internal sealed partial class CapabilityIndex
                 reader.GetString(4).Split(' ', StringSplitOptions.RemoveEmptyEntries),
                 reader.GetString(5)
             )
+            {
+                Audience = GetAudience(id),
+            }
             : null;
     }
 
@@ -275,7 +317,7 @@ internal sealed partial class CapabilityIndex
         }
 
         var hits = Matches(words, retrievalWordCount);
-        while (hits.Count < MaxHits && retrievalWordCount < words.Count)
+        while (hits.Count < HitLimit && retrievalWordCount < words.Count)
         {
             hits = Matches(words, ++retrievalWordCount);
         }
@@ -296,7 +338,7 @@ internal sealed partial class CapabilityIndex
                 continue;
             }
 
-            if (best.Count < MaxHits)
+            if (best.Count < HitLimit)
             {
                 best.Enqueue(number, cosine);
             }
@@ -324,7 +366,8 @@ internal sealed partial class CapabilityIndex
         var (found, ranked) = (AnyOf(words.Take(retrievalWordCount)), AnyOf(words));
         var hits = new List<Scored>();
         using var reader = _store.Read(
-            $"SELECT rowid, bm25(words) FROM words WHERE words MATCH $match ORDER BY rank LIMIT {MaxHits}",
+            "SELECT rowid, bm25(words) FROM words WHERE words MATCH $match ORDER BY rank LIMIT $limit",
+            ("$limit", HitLimit),
             ("$match", retrievalWordCount == words.Count ? ranked : $"({found}) AND ({ranked})")
         );
         while (reader.Read())
@@ -356,6 +399,7 @@ internal sealed partial class CapabilityIndex
         _expires.Add(0);
         _writtenExpires.Add(0);
         _digests.Add(0);
+        _bytes.Add(0);
         if (_vectors.Length < _ids.Count * CharVectors.Dimensions)
         {
             Array.Resize(ref _vectors, Math.Max(64 * CharVectors.Dimensions, _vectors.Length * 2));

@@ -38,6 +38,9 @@ internal sealed class OutcomeRanker
     // Beyond this many outcomes, an author counts progressively less toward term rarity, so that no single author can create a stop word.
     private const int MaxOutcomesForRarity = 64;
 
+    // The number of imaginary neutral outcomes in a capability's balance, so that a single outcome moves it only a little.
+    private const double NeutralPseudoCount = 2;
+
     private const long Unit = 1 << 16;
 
     private readonly MatrixModel _model;
@@ -131,6 +134,12 @@ internal sealed class OutcomeRanker
         return rarity * rarity;
     }
 
+    /// <summary>
+    /// Returns how well a capability worked for other peers regardless of the query, from −1 (only failures) to 1 (only successes). This is all that can be
+    /// learned from counts that were published without words.
+    /// </summary>
+    public double GetBalance(string capability) => _cells.TryGetValue(capability, out var cell) ? cell.Balance : 0;
+
     private void OnSumsChanged(SumsChange change)
     {
         var authorWeight = GetOrAddAuthor(change.Author);
@@ -177,7 +186,7 @@ internal sealed class OutcomeRanker
         return authorWeight;
     }
 
-    private bool IsSelf(string author) => author == _localPeerId || author.Length == 0;
+    private bool IsSelf(string author) => author.Length == 0 || OutcomeSource.GetPeer(author) == _localPeerId;
 
     // Quantize to 256 steps, so that a tiny weight change does not trigger a recount.
     private long GetQuantizedWeight(string author) => IsSelf(author) ? 256 : (long)(Math.Clamp(_weightOf(author), 0, 1) * 256);
@@ -207,8 +216,13 @@ internal sealed class OutcomeRanker
             _cells.Add(capability, cell = new Cell(capability));
         }
 
-        _outcomes += forRarity * outcomes;
-        cell.AddOutcomes(each * outcomes, isSelf);
+        var hasTerms = !sums.Terms.IsEmpty;
+        _outcomes += hasTerms ? forRarity * outcomes : 0;
+        if (!isSelf)
+        {
+            cell.AddOutcomesOfOthers(each * outcomes, each * (long)sums.Good, hasTerms);
+        }
+
         for (var i = 0; i < sums.Terms.Length; i++)
         {
             var (good, bad) = (each * sums.GoodCounts[i], each * sums.BadCounts[i]);
@@ -266,6 +280,9 @@ internal sealed class OutcomeRanker
         private readonly Dictionary<uint, (long Good, long Bad)> _localCounts = [];
         private (long Good, long Bad) _all;
         private (long Good, long Bad) _localTotals;
+        private (long Outcomes, long Good) _others;
+
+        // Excludes counts without words, so that they do not dilute the counts that have words.
         private long _outcomesOfOthers;
 
         public string Capability { get; } = capability;
@@ -282,7 +299,9 @@ internal sealed class OutcomeRanker
         /// </summary>
         public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
 
-        public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _outcomesOfOthers == 0;
+        public double Balance => ((2.0 * _others.Good) - _others.Outcomes) / (_others.Outcomes + (NeutralPseudoCount * Unit));
+
+        public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _others.Outcomes == 0;
 
         private double ShareOfOthers => _outcomesOfOthers > MaxFullWeightOutcomes * Unit ? MaxFullWeightOutcomes * (double)Unit / _outcomesOfOthers : 1;
 
@@ -296,7 +315,11 @@ internal sealed class OutcomeRanker
             return (GetEffectiveCount(all.Good, local.Good), GetEffectiveCount(all.Bad, local.Bad));
         }
 
-        public void AddOutcomes(long outcomes, bool isSelf) => _outcomesOfOthers += isSelf ? 0 : outcomes;
+        public void AddOutcomesOfOthers(long outcomes, long good, bool hasTerms)
+        {
+            _others = (_others.Outcomes + outcomes, _others.Good + good);
+            _outcomesOfOthers += hasTerms ? outcomes : 0;
+        }
 
         public void Add(uint term, long good, long bad, bool isSelf)
         {

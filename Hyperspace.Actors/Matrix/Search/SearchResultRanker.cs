@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix.Search;
@@ -13,11 +15,18 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
     // N-grams add little when keywords match, but are the only signal when they do not.
     private const double LexicalWeight = 0.7;
 
+    // The balance ignores the query, so it only scales the score of a capability that matches.
+    private const double BalanceWeight = 0.5;
+
+    /// <summary>The capability's <see cref="OutcomeRanker.GetBalance"/>, from −1 to 1.</summary>
+    public double Balance { get; init; }
+
     /// <summary>The combined keyword and n-gram score of the capability's description, from 0 to 1.</summary>
     public double DescriptionScore => (LexicalWeight * Lexical) + ((1 - LexicalWeight) * Similar);
 
     /// <summary>Returns the weighted sum of all scores. The result is not normalized.</summary>
-    public double Combine(Mixture mixture) => DescriptionScore + (mixture.Embedded * Embedded) + (mixture.Learned * Learned);
+    public double Combine(Mixture mixture) =>
+        ((DescriptionScore + (mixture.Embedded * Embedded)) * (1 + (BalanceWeight * Balance))) + (mixture.Learned * Learned);
 }
 
 /// <summary>
@@ -26,6 +35,14 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
 /// </summary>
 internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker learned)
 {
+    /// <summary>The maximum length of a stranger's name or description in a search result, in characters.</summary>
+    public const int MaxStrangerTextLength = 200;
+
+    // A capability fits a query if a query word is in its name or tags, two words are in its description, or a third of the words are in its description.
+    private const double MinFitSum = 0.9;
+    private const double MinFitAverage = 0.23;
+    private const double MinFitEvidence = 0.5;
+
     // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
     private const double OutcomeEvidenceScale = 12;
 
@@ -40,12 +57,15 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// <param name="query">The search query.</param>
     /// <param name="embedded">The embedder's hits with their cosines, best first, or an empty list without an embedder.</param>
     public IReadOnlyList<RankerScores> GetCandidates(string query, IReadOnlyList<Scored> embedded) =>
-        Join(
-            index.SearchLexical(query),
-            index.SearchNGrams(query),
-            embedded,
-            [.. learned.Rank(MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))).Where(s => index.Contains(s.Capability))]
-        );
+        [
+            .. Join(
+                    index.SearchLexical(query),
+                    index.SearchNGrams(query),
+                    embedded,
+                    [.. learned.Rank(MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))).Where(s => index.Contains(s.Capability))]
+                )
+                .Select(scores => scores with { Balance = learned.GetBalance(scores.Capability) }),
+        ];
 
     /// <summary>Merges the results of the different ranking methods into one set of scores per capability.</summary>
     public static IReadOnlyList<RankerScores> Join(
@@ -112,36 +132,42 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
 
     /// <summary>
     /// Returns the capabilities that best match a query, including their texts. Capabilities that merely share a few character sequences with the query by
-    /// coincidence are excluded.
+    /// coincidence are excluded. The fitting capabilities of trusted providers precede all capabilities of strangers, regardless of their scores.
     /// </summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded)
     {
-        var ordered = Order(GetCandidates(query, embedded), mixture);
+        var candidates = GetCandidates(query, embedded);
+        var ordered = Order(candidates, mixture);
         var (maxScore, baseline) = (GetMaxScore(ordered, mixture), GetSimilarityBaseline(embedded));
         var words = new QueryRelevance(query);
-        var hits = new List<MatrixHit>();
-        foreach (var scores in ordered)
-        {
-            if (hits.Count == limit)
-            {
-                break;
-            }
+        List<MatrixHit> first = [],
+            others = [];
 
+        // Strangers' votes can make a score negative, which must not hide a trusted capability.
+        foreach (var scores in ordered.Concat(candidates.Where(c => c.Lexical > 0 && c.Combine(mixture) <= 0)).TakeWhile(_ => first.Count < limit))
+        {
+            var (relation, score) = (index.GetRelation(scores.Capability), scores.Combine(mixture));
+            var isStranger = relation == PeerRelation.Stranger;
             if (
-                index.Find(scores.Capability) is { } capability
-                && (types.Count == 0 || types.Contains(capability.Type))
-                && (
-                    scores.Lexical > 0
-                    || GetEvidence(scores, mixture, baseline) > 0
-                    || words.Match(capability.Name, capability.Tags, capability.Description).Any(met => met > 0)
-                )
+                relation == PeerRelation.Blocked
+                || (isStranger && (others.Count >= limit || score <= 0))
+                || index.Find(scores.Capability) is not { } capability
+                || (types.Count > 0 && !types.Contains(capability.Type))
             )
             {
-                hits.Add(new MatrixHit(capability, NormalizeScore(scores.Combine(mixture), maxScore), Explain(scores, mixture)));
+                continue;
+            }
+
+            var (evidence, matches) = (GetEvidence(scores, mixture, baseline), words.Match(capability.Name, capability.Tags, capability.Description).Sum());
+            var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, MinFitAverage * words.Count));
+            if (fits || (score > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0)))
+            {
+                var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores, mixture));
+                (!isStranger && (fits || others.Count == 0) ? first : others).Add(hit with { Relation = relation });
             }
         }
 
-        return hits;
+        return [.. first.Concat(others).Take(limit)];
     }
 
     /// <summary>Returns the scores of all hits, by capability id.</summary>
@@ -155,6 +181,13 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             StringComparer.Ordinal
         );
     }
+
+    private static Capability Clean(Capability capability) =>
+        capability with
+        {
+            Name = UntrustedText.ToLine(capability.Name, MaxStrangerTextLength),
+            Description = UntrustedText.ToLine(capability.Description, MaxStrangerTextLength),
+        };
 
     private static double GetEvidence(RankerScores scores, Mixture mixture, (double Nearest, double Usual) baseline)
     {
@@ -206,6 +239,11 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         if (scores.Embedded > 0)
         {
             reasons.Add($"semantically similar ({FormatPercent(scores.Embedded)} of the nearest hit)");
+        }
+
+        if (scores.Balance != 0 && scores.Learned == 0)
+        {
+            reasons.Add(scores.Balance > 0 ? "mostly succeeded for other peers" : "mostly failed for other peers");
         }
 
         if (scores.Learned < 0)

@@ -1,7 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -75,8 +77,14 @@ internal sealed partial class LedgerActor
         }
 
         _publishing = true;
-        var messages = SettlementRecords
-            .Seal(_services.Identity, round, _services.Clock)
+        var parts = SettlementRecords.Seal(_services.Identity, round, _services.Clock, _services.Directory);
+        foreach (var part in parts.Where(part => !part.Audience.IsPublic))
+        {
+            _ = _services.CircleRecords?.PublishAsync(part);
+        }
+
+        var messages = parts
+            .Where(part => part.Audience.IsPublic)
             .SelectMany(part =>
                 new[] { Topics.SettlementsFor(RoundState.FormatName(round.StartMs)), Topics.Settlements }.Select(topic => new GossipCommands.Publish(
                     topic,
@@ -119,7 +127,27 @@ internal sealed partial class LedgerActor
         });
     }
 
-    private void OnGossip(GossipBatch batch)
+    private void SubscribeToCircles()
+    {
+        var self = Self;
+        _circleSettlements = _services.CircleRecords?.Subscribe("ledger", [EnvelopeTypes.Settlement], async (records, cancellationToken) =>
+        {
+            var batch = new CircleSettlements([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]);
+            if (await self.Ask<object>(batch, ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
+            {
+                throw new IOException(refusal.Message);
+            }
+        });
+    }
+
+    private void OnCircleSettlements(CircleSettlements batch) =>
+        OnSettlements(
+            batch.Records.Select(r =>
+                SignedEnvelope.OpenStored(r.Bytes, r.Id) is { } record ? SettlementRecords.Read(record, _services.Time.GetUtcNow(), out _) : null
+            )
+        );
+
+    private void OnSettlements(IEnumerable<ReceivedSettlement?> settlements)
     {
         // Gossip can fill only half of the queue, so that it cannot crowd out local queries.
         if (_waiting.Count >= MaxQueuedQueries / 2)
@@ -128,16 +156,11 @@ internal sealed partial class LedgerActor
             return;
         }
 
-        var now = _services.Time.GetUtcNow();
-        var received = batch
-            .Messages.Select(message => SettlementRecords.Topic.GetRecord(message, now))
-            .OfType<ReceivedSettlement>()
-            .Where(h => h.Author != _services.Identity.PeerId.ToString())
-            .ToList();
+        var received = settlements.OfType<ReceivedSettlement>().Where(h => h.Author != _services.Identity.PeerId.ToString()).ToList();
         WhenCaughtUp(
             ledger =>
             {
-                received.ForEach(ledger.Settlements.Store);
+                ledger.Settlements.Store(received, author => _services.Directory?.IsTrusted(author) == true);
 
                 // Acknowledge only after saving, because the sender treats acknowledged settlements as stored.
                 ledger.SaveAsync().PipeTo(_replyTo, success: () => Akka.Done.Instance, failure: ToStorageRefusal);
@@ -146,6 +169,8 @@ internal sealed partial class LedgerActor
             Sender
         );
     }
+
+    private sealed record CircleSettlements(IReadOnlyList<(string Id, byte[] Bytes)> Records);
 
     private sealed record PublishEnded(long StartMs, string? Failure);
 }

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -14,7 +15,14 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>The peer-wide dependencies of the ledger.</summary>
-internal sealed record LedgerServices(PeerOptions Options, PeerIdentity Identity, HybridClock Clock, TimeProvider Time);
+internal sealed record LedgerServices(
+    PeerOptions Options,
+    PeerIdentity Identity,
+    HybridClock Clock,
+    TimeProvider Time,
+    IPeerDirectory? Directory,
+    ICircleRecords? CircleRecords
+);
 
 /// <summary>
 /// Maintains this peer's double-entry ledger, which is derived from the payments journal. The actor reads any new journal events before it answers a query. It
@@ -38,6 +46,7 @@ internal sealed partial class LedgerActor : JournaledActor
     private RoundState _state = new();
     private LedgerStore? _ledger;
     private ITimer? _timer;
+    private IDisposable? _circleSettlements;
     private IActorRef _replyTo = ActorRefs.Nobody;
     private bool _stepping;
     private bool _closing;
@@ -50,7 +59,11 @@ internal sealed partial class LedgerActor : JournaledActor
         Recover<SnapshotOffer>(offer => _state = ((RoundSnapshot)offer.Snapshot).State);
         Recover<LedgerEvents.RoundClosed>(e => _state = _state.Apply(e));
         Recover<LedgerEvents.RoundPublished>(e => _state = _state.Apply(e));
-        Recover<RecoveryCompleted>(_ => StartTimer());
+        Recover<RecoveryCompleted>(_ =>
+        {
+            StartTimer();
+            SubscribeToCircles();
+        });
 
         Command<LedgerCommands.Start>(_ => { });
         Command<LedgerCommands.GetBalances>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
@@ -70,7 +83,8 @@ internal sealed partial class LedgerActor : JournaledActor
         });
         Command<Step>(_ => ProjectNextPage());
         Command<PublishEnded>(OnPublishEnded);
-        Command<GossipBatch>(OnGossip);
+        Command<GossipBatch>(batch => OnSettlements(batch.Messages.Select(message => SettlementRecords.Topic.GetRecord(message, _services.Time.GetUtcNow()))));
+        Command<CircleSettlements>(OnCircleSettlements);
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -79,6 +93,7 @@ internal sealed partial class LedgerActor : JournaledActor
     protected override void PostStop()
     {
         _timer?.Dispose();
+        _circleSettlements?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
         RefuseWaiting(new Refusal(ErrorCodes.Internal, "The ledger stopped before it could respond. Try again."));

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -30,7 +31,9 @@ public static class LedgerExtensions
                         resolver.GetService<PeerOptions>(),
                         resolver.GetService<PeerIdentity>(),
                         resolver.GetService<HybridClock>(),
-                        resolver.GetService<TimeProvider>()
+                        resolver.GetService<TimeProvider>(),
+                        resolver.GetService<IPeerDirectory>(),
+                        resolver.GetService<ICircleRecords>()
                     );
                     return _ => ActorProps.Create(() => new LedgerActor(services, registry));
                 },

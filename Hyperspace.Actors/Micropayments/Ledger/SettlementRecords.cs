@@ -1,7 +1,9 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -35,6 +37,10 @@ public static class SettlementRecords
     public const int MaxParts = 64;
 
     private const int MaxPeerIdLength = 128;
+    private const long MaxStrangerBytes = StrangerLimits.MaxRatingBytes * 8 / 100;
+
+    // Rounds reuse their slots, which bounds a circle's records. A prime spreads the rounds over all slots, whatever their period.
+    private const int CircleSlots = 67;
 
     // The maximum age of a round when it is first received.
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
@@ -55,15 +61,27 @@ public static class SettlementRecords
 
     /// <summary>
     /// Creates the signed envelopes that publish a settlement round. Counterparties that have only a wallet address and no peer ID are omitted, which keeps
-    /// their addresses private. No peer could confirm the amounts for those counterparties anyway.
+    /// their addresses private. No peer could confirm the amounts for those counterparties anyway. The lines about a circle's members are sealed
+    /// separately, with that circle as their audience.
     /// </summary>
-    internal static IReadOnlyList<SignedEnvelope> Seal(PeerIdentity identity, LedgerEvents.RoundClosed round, HybridClock clock)
+    internal static IReadOnlyList<SignedEnvelope> Seal(
+        PeerIdentity identity,
+        LedgerEvents.RoundClosed round,
+        HybridClock clock,
+        IPeerDirectory? directory = null
+    )
     {
-        var parts = round.Lines.Where(line => PeerId.TryParse(line.Counterparty, out _)).Take(MaxLines * MaxParts).Chunk(MaxLines).ToList();
+        var parts = round
+            .Lines.Where(line => PeerId.TryParse(line.Counterparty, out _))
+            .GroupBy(line => directory?.GetPaymentAudience(line.Counterparty) ?? Audience.Public)
+            .OrderBy(lines => lines.Key.Value, StringComparer.Ordinal)
+            .SelectMany(lines => lines.Chunk(MaxLines).Select(chunk => (Audience: lines.Key, Lines: chunk)))
+            .Take(MaxParts)
+            .ToList();
         return
         [
             .. parts.Select(
-                (lines, i) =>
+                (part, i) =>
                     SignedEnvelope.Seal(
                         identity.Keys,
                         EnvelopeTypes.Settlement,
@@ -71,10 +89,10 @@ public static class SettlementRecords
                         {
                             RoundMs = (ulong)round.StartMs,
                             Part = (uint)i,
-                            Parts = (uint)parts.Count,
+                            Parts = (uint)parts.Count(other => other.Audience.IsPublic || !part.Audience.IsPublic),
                             Lines =
                             {
-                                lines.Select(l => new SettlementLine
+                                part.Lines.Select(l => new SettlementLine
                                 {
                                     Counterparty = l.Counterparty,
                                     Currency = l.Currency,
@@ -83,7 +101,9 @@ public static class SettlementRecords
                                 }),
                             },
                         }.ToByteArray(),
-                        clock.Next()
+                        clock.Next(),
+                        audience: part.Audience,
+                        slot: part.Audience.IsPublic ? "" : $"settlement/{round.StartMs / 1000 % CircleSlots}/{i}"
                     )
             ),
         ];
@@ -103,11 +123,20 @@ public static class SettlementRecords
 
     /// <summary>Creates the set of settlement records that is replicated between neighbors.</summary>
     internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
-        new(SetName, Topics.Settlements, MaxAge, IsValid, new GossipRateLimit(PerTrustedAuthor: 2 * MaxParts, PerUntrustedAuthor: MaxParts), consumer);
+        new(
+            SetName,
+            Topics.Settlements,
+            MaxAge,
+            IsValid,
+            new GossipRateLimit(PerTrustedAuthor: 2 * MaxParts, PerUntrustedAuthor: MaxParts),
+            MaxStrangerBytes,
+            consumer
+        );
 
     private static bool IsValid(SignedEnvelope envelope, DateTimeOffset now) => envelope.Bytes.Length <= MaxBytes && Read(envelope, now, out _) is not null;
 
-    private static ReceivedSettlement? Read(SignedEnvelope envelope, DateTimeOffset now, out string reason)
+    /// <summary>Parses a verified envelope. Returns null and a reason if the settlement is invalid or too old.</summary>
+    internal static ReceivedSettlement? Read(SignedEnvelope envelope, DateTimeOffset now, out string reason)
     {
         if (envelope.Type != EnvelopeTypes.Settlement)
         {

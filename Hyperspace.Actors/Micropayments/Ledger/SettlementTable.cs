@@ -1,21 +1,23 @@
 using System.Globalization;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Stores this peer's settlement rounds and the settlement records received from other peers. From each peer that has an account in this ledger, the table
-/// keeps the newest <see cref="MaxPartsPerCounterparty"/> records. From all remaining peers together, it keeps the last <see cref="MaxStrangerParts"/> records.
-/// Received records never change an account balance.
+/// Stores this peer's settlement rounds and the settlement records received from other peers. The table retains the newest
+/// <see cref="MaxPartsPerTrustedPeer"/> records of each trusted peer. The records of all strangers share <see cref="MaxStrangerBytes"/>, and strangers with
+/// an account in this ledger have priority. Received records never change an account balance.
 /// </summary>
 internal sealed class SettlementTable(LedgerFile file, string self)
 {
-    /// <summary>The maximum number of settlement records that are kept from each peer that has an account in this ledger.</summary>
-    public const int MaxPartsPerCounterparty = 64;
+    /// <summary>The maximum number of stored settlement records from each circle member or trusted peer.</summary>
+    public const int MaxPartsPerTrustedPeer = 64;
 
-    /// <summary>The maximum total number of stored settlement records from strangers. A stranger is a peer that has no account in this ledger.</summary>
-    public const int MaxStrangerParts = 256;
+    /// <summary>The part of <see cref="StrangerLimits.MaxRatingBytes"/> for strangers' settlement records in the ledger, in bytes.</summary>
+    public const long MaxStrangerBytes = StrangerLimits.MaxRatingBytes * 8 / 100;
 
     /// <summary>The maximum number of this peer's own settlement rounds that a query returns.</summary>
     public const int MaxRounds = 16;
@@ -23,46 +25,45 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// <summary>The maximum number of settlement records from other peers in one query result.</summary>
     public const int MaxReceivedParts = 64;
 
+    // The author in the row and in its index entry.
+    private const int RowOverhead = 150;
+
     /// <summary>
-    /// Stores a settlement record from another peer. Two records with the same author, round and part number are versions of the same record. Only the version
+    /// Stores settlement records from other peers. Two records with the same author, round and part number are versions of the same record. Only the version
     /// that was signed later is kept.
     /// </summary>
-    public void Store(ReceivedSettlement received)
+    public void Store(IEnumerable<ReceivedSettlement> records, Func<string, bool> isTrusted)
     {
-        using var transaction = file.Connection.BeginTransaction();
-        var known = file.QueryInt64("SELECT count(*) FROM balances WHERE account = $account", ("$account", Account.Peer(received.Author).Name)) > 0;
-        file.Execute(
-            """
-            INSERT INTO heard VALUES ($author, $start, $part, $wall, (SELECT coalesce(max(arrival), 0) + 1 FROM heard), $known, $settlement)
-            ON CONFLICT (author, start_ms, part) DO UPDATE SET wall_ms = $wall, known = $known, settlement = $settlement WHERE $wall > wall_ms
-            """,
-            ("$author", received.Author),
-            ("$start", (long)received.Content.RoundMs),
-            ("$part", (long)received.Content.Part),
-            ("$wall", (long)received.Time.WallMs),
-            ("$known", known ? 1 : 0),
-            ("$settlement", Google.Protobuf.MessageExtensions.ToByteArray(received.Content))
-        );
-        if (known)
+        var hasStrangers = false;
+        file.Connection.CreateFunction("is_trusted", isTrusted);
+        file.Connection.CreateFunction("cost", (long bytes) => SqliteFile.EstimateRowBytes(bytes + RowOverhead));
+        using (var transaction = file.Connection.BeginTransaction())
         {
-            file.Execute(
-                """
-                DELETE FROM heard WHERE author = $author AND (start_ms, part) NOT IN (
-                  SELECT start_ms, part FROM heard WHERE author = $author ORDER BY start_ms DESC, part LIMIT $max)
-                """,
-                ("$author", received.Author),
-                ("$max", MaxPartsPerCounterparty)
-            );
-        }
-        else
-        {
-            file.Execute(
-                "DELETE FROM heard WHERE known = 0 AND arrival NOT IN (SELECT arrival FROM heard WHERE known = 0 ORDER BY arrival DESC LIMIT $max)",
-                ("$max", MaxStrangerParts)
-            );
+            foreach (var received in records)
+            {
+                if (isTrusted(received.Author))
+                {
+                    Insert(received, isKnown: true);
+                    EvictOldest(received.Author);
+                }
+                else if (received.Content.CalculateSize() <= MaxStrangerBytes / 2)
+                {
+                    hasStrangers = true;
+                    Insert(
+                        received,
+                        file.QueryInt64("SELECT count(*) FROM balances WHERE account = $account", ("$account", Account.Peer(received.Author).Name)) > 0
+                    );
+                    EvictStrangers();
+                }
+            }
+
+            transaction.Commit();
         }
 
-        transaction.Commit();
+        if (hasStrangers)
+        {
+            file.Connection.TruncateLog(MaxStrangerBytes);
+        }
     }
 
     /// <summary>
@@ -138,6 +139,45 @@ internal sealed class SettlementTable(LedgerFile file, string self)
 
     private static bool IsMirror(LedgerAmount amount, LedgerAmount? other) =>
         LedgerPage.ParseAmount(amount.Units) + LedgerPage.ParseAmount(other?.Units ?? "0") == 0;
+
+    private void Insert(ReceivedSettlement received, bool isKnown) =>
+        file.Execute(
+            """
+            INSERT INTO heard VALUES ($author, $start, $part, $wall, (SELECT coalesce(max(arrival), 0) + 1 FROM heard), $known, $settlement)
+            ON CONFLICT (author, start_ms, part) DO UPDATE SET wall_ms = $wall, known = $known, settlement = $settlement WHERE $wall > wall_ms
+            """,
+            ("$author", received.Author),
+            ("$start", (long)received.Content.RoundMs),
+            ("$part", (long)received.Content.Part),
+            ("$wall", (long)received.Time.WallMs),
+            ("$known", isKnown ? 1 : 0),
+            ("$settlement", Google.Protobuf.MessageExtensions.ToByteArray(received.Content))
+        );
+
+    private void EvictOldest(string author) =>
+        file.Execute(
+            """
+            DELETE FROM heard WHERE author = $author AND (start_ms, part) NOT IN (
+              SELECT start_ms, part FROM heard WHERE author = $author ORDER BY start_ms DESC, part LIMIT $max)
+            """,
+            ("$author", author),
+            ("$max", MaxPartsPerTrustedPeer)
+        );
+
+    // Among strangers of the same priority, every author's newest record comes before any author's second newest.
+    private void EvictStrangers() =>
+        file.Execute(
+            """
+            DELETE FROM heard WHERE (author, start_ms, part) IN (
+              SELECT author, start_ms, part FROM (
+                SELECT author, start_ms, part, sum(size) OVER (ORDER BY known DESC, place, arrival DESC) AS used FROM (
+                  SELECT author, start_ms, part, known, arrival, cost(length(settlement)) AS size,
+                    row_number() OVER (PARTITION BY author ORDER BY start_ms DESC, part) AS place
+                  FROM heard WHERE NOT is_trusted(author)))
+              WHERE used > $max)
+            """,
+            ("$max", MaxStrangerBytes)
+        );
 
     private List<SettlementView> ReadLocal(long? startMs)
     {

@@ -56,6 +56,21 @@ internal static class SqliteFile
         Delete(path);
     }
 
+    /// <summary>Estimates the disk space of a row in a <c>WITHOUT ROWID</c> table. Pages are not full, and a long row also occupies an overflow page.</summary>
+    public static long EstimateRowBytes(long payloadBytes) => payloadBytes <= 1000 ? payloadBytes * 3 / 2 : payloadBytes + 4608;
+
+    /// <summary>
+    /// Empties the write-ahead log if it exceeds a size. Otherwise, a stream of small writes grows the log to 4 MB. Call this method outside a transaction. If
+    /// another connection is using the log, the method does not wait and the log stays.
+    /// </summary>
+    public static void TruncateLog(this SqliteConnection connection, long maxBytes)
+    {
+        if (new FileInfo(connection.DataSource + "-wal") is { Exists: true } log && log.Length > maxBytes)
+        {
+            connection.Execute($"PRAGMA busy_timeout=0; PRAGMA wal_checkpoint(TRUNCATE); {SqliteJournals.BusyTimeoutPragma}");
+        }
+    }
+
     /// <summary>Creates a command with the given parameters.</summary>
     public static SqliteCommand Command(this SqliteConnection connection, string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {

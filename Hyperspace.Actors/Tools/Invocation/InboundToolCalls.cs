@@ -135,7 +135,14 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     /// Signs the receipt for a paid call. The receipt's timestamp is the system time, because the payer checks the timestamp against its own clock.
     /// </summary>
     public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
-        Ratings.SealReceipt(peer.Identity, payer, requestId, tool.Name, paid, new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0));
+        Ratings.SealReceipt(
+            peer.Identity,
+            payer,
+            requestId,
+            tool.Audience.IsPublic ? tool.Name : Ratings.HiddenToolName,
+            paid,
+            new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0)
+        );
 
     /// <summary>Whether this peer is configured to refund failed calls.</summary>
     public bool RefundsFailedCalls => peer.Options.RefundsFailedCalls;

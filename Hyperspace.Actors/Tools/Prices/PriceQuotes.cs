@@ -1,4 +1,5 @@
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Money;
@@ -35,6 +36,11 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
     /// <summary>The maximum number of stored price quotes. The oldest are evicted first.</summary>
     public const int Capacity = 10_000;
 
+    /// <summary>The maximum number of stored quotes for the tools of all strangers together. The oldest are evicted first.</summary>
+    public const int StrangerCapacity = 200;
+
+    private const long MaxLogBytes = 128 * 1024;
+
     private const string Schema = """
         CREATE TABLE IF NOT EXISTS shown (
           number INTEGER PRIMARY KEY, tool TEXT NOT NULL UNIQUE, micro INTEGER NOT NULL, currency TEXT NOT NULL, per_tokens INTEGER NOT NULL);
@@ -46,23 +52,32 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
     private readonly ILoggingAdapter _log;
     private readonly int _capacity;
     private readonly StoreOutboxWriter? _shared;
+    private readonly Func<string, bool> _isFromStranger;
 
-    private PriceQuotes(SqliteConnection connection, ILoggingAdapter log, int capacity, Func<StoreOutboxWriter>? share)
+    private PriceQuotes(SqliteConnection connection, ILoggingAdapter log, int capacity, Func<StoreOutboxWriter>? share, IPeerDirectory? peers)
     {
         (_connection, _prepared, _log, _capacity, _shared) = (connection, new SqliteStatements(connection), log, capacity, share?.Invoke());
         _shared?.CaptureChanges(connection);
+        _isFromStranger = tool => peers?.IsTrusted(tool.Split('/')[0]) == false;
+        connection.CreateFunction("is_from_stranger", _isFromStranger);
     }
 
     /// <summary>Declares that all price quotes are also copied to the peer's shared database, if one is configured.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["shown"]);
 
     /// <summary>Opens or creates the quote file in a data directory.</summary>
-    public static PriceQuotes Open(string directory, ILoggingAdapter log, int capacity = Capacity, Func<StoreOutboxWriter>? share = null)
+    public static PriceQuotes Open(
+        string directory,
+        ILoggingAdapter log,
+        int capacity = Capacity,
+        Func<StoreOutboxWriter>? share = null,
+        IPeerDirectory? peers = null
+    )
     {
         var path = Path.Combine(directory, FileName);
         try
         {
-            return new PriceQuotes(Shared.Open(path), log, capacity, share);
+            return new PriceQuotes(Shared.Open(path), log, capacity, share, peers);
         }
         catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
@@ -72,7 +87,7 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
                 e.Message
             );
             SqliteFile.Delete(path);
-            return new PriceQuotes(Shared.Open(path), log, capacity, share);
+            return new PriceQuotes(Shared.Open(path), log, capacity, share, peers);
         }
     }
 
@@ -100,8 +115,10 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
             try
             {
                 using var transaction = _connection.BeginTransaction();
+                var hasStrangers = false;
                 foreach (var (tool, price) in prices)
                 {
+                    hasStrangers |= _isFromStranger(tool.Value);
                     using var put = _connection.Command(
                         "INSERT OR REPLACE INTO shown (tool, micro, currency, per_tokens) VALUES ($tool, $micro, $currency, $per_tokens)",
                         ("$tool", tool.Value),
@@ -112,12 +129,24 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
                     put.ExecuteNonQuery();
                 }
 
+                if (hasStrangers)
+                {
+                    _connection.Execute(
+                        "DELETE FROM shown WHERE number IN (SELECT number FROM shown WHERE is_from_stranger(tool) ORDER BY number DESC LIMIT -1 OFFSET $max)",
+                        ("$max", StrangerCapacity)
+                    );
+                }
+
                 using var evict = _connection.Command(
                     "DELETE FROM shown WHERE number <= (SELECT number FROM shown ORDER BY number DESC LIMIT 1 OFFSET $capacity)",
                     ("$capacity", _capacity)
                 );
                 evict.ExecuteNonQuery();
                 transaction.Commit();
+                if (hasStrangers)
+                {
+                    _connection.TruncateLog(MaxLogBytes);
+                }
             }
             catch (SqliteException e)
             {

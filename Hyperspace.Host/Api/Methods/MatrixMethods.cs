@@ -1,5 +1,7 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
@@ -11,7 +13,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>matrix.*</c> API methods, which search all known tools, skills and agents, and record feedback on the search results.</summary>
 internal static class MatrixMethods
 {
-    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, ShareMode share) =>
         [
             ApiMethod.Create(
                 async (Dto.MatrixSearch request, CancellationToken ct) =>
@@ -50,11 +52,23 @@ internal static class MatrixMethods
                         GetCapabilityId(request),
                         request.Query ?? request.Result?.Query ?? throw CreateMissingParameterError("query"),
                         request.Vote
-                    );
-                    return new Dto.Feedback((await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct)).Outcomes);
+                    )
+                    {
+                        Sharing = GetSharing(request, directory, share),
+                    };
+                    var vote = await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct);
+                    return new Dto.Feedback(vote.Outcomes, directory.GetAudienceName(vote.Sharing.Audience), vote.Sharing.PublishesCounts);
                 }
             ),
         ];
+
+    private static OutcomeSharing GetSharing(Dto.MatrixFeedback request, IPeerDirectory directory, ShareMode share) =>
+        new(
+            request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience)
+                : share == ShareMode.Public ? Audience.Public
+                : directory.GetDefaultAudience(request.Folder),
+            PublishesCounts: share != ShareMode.None && request.Audience != PeerDirectoryExtensions.PrivateName
+        );
 
     private static string GetCapabilityId(Dto.MatrixFeedback request) =>
         request.Id is not null && request.Result is not null
@@ -74,6 +88,13 @@ internal static class MatrixMethods
             hit.Capability.Description,
             hit.Capability.Tags,
             hit.Capability.PeerId,
-            query
+            query,
+            hit.Relation switch
+            {
+                PeerRelation.Self => "own",
+                PeerRelation.Member => "circle",
+                PeerRelation.Trusted => "trusted",
+                _ => "stranger",
+            }
         );
 }

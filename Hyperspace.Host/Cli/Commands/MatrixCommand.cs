@@ -38,7 +38,7 @@ internal static class MatrixCommand
                     },
                     ct
                 ),
-            result => Print.Table(result, ["id", "type", "score", "why"])
+            result => Print.Table(result, ["id", "type", "trust", "score", "why"])
         );
     }
 
@@ -48,7 +48,11 @@ internal static class MatrixCommand
         var query = new Argument<string>("QUERY") { Description = "The query that returned the result." };
         var vote = new Argument<string>("VOTE") { Description = "The vote: up or down." };
         vote.AcceptOnlyFromAmong("up", "down");
-        var command = new Command("feedback", "Vote on a search result.") { id, query, vote };
+        var audience = new Option<string?>("--audience")
+        {
+            Description = "Share the query with this audience: private, public or a circle's name (default: the default circle).",
+        };
+        var command = new Command("feedback", "Vote on a search result.") { id, query, vote, audience };
         return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -58,6 +62,8 @@ internal static class MatrixCommand
                         ["id"] = parsed.GetValue(id),
                         ["query"] = parsed.GetValue(query),
                         ["vote"] = parsed.GetValue(vote) == "up" ? 1 : -1,
+                        ["audience"] = parsed.GetValue(audience),
+                        ["folder"] = Environment.CurrentDirectory,
                     },
                     ct
                 ),

@@ -6,7 +6,9 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.PubSub;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Micropayments.Channels;
+using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
@@ -103,25 +105,34 @@ public class SettlementRecordsTests
         using var ledger = LedgerStore.Open(journal.Options, B, out _);
         LedgerProjectionTests.CatchUp(ledger.Projection);
         var balances = ledger.Queries.GetBalances("", "", 10);
-        ledger.Settlements.Store(Received(A, Round, 1));
-        for (var i = 0; i < 300; i++)
-        {
-            ledger.Settlements.Store(Received($"stranger{i}", Round, 2));
-        }
-
-        for (var i = 0; i < 70; i++)
-        {
-            ledger.Settlements.Store(Received(A, Round - ((i + 1) * 1000), 3));
-        }
-
-        ledger.Settlements.Store(Received(A, Round, 4, wallMs: 0));
+        ledger.Settlements.Store([Received(A, Round, 1)], IsTrusted);
+        ledger.Settlements.Store(Enumerable.Range(0, 300).Select(i => Received($"stranger{i}", Round, 2)), IsTrusted);
+        ledger.Settlements.Store(Enumerable.Range(1, 70).Select(i => Received("friend", Round - (i * 1000), 3)), IsTrusted);
+        ledger.Settlements.Store([Received(A, Round, 4, wallMs: 0)], IsTrusted);
         using var file = LedgerFile.OpenToRead(Path.Combine(journal.Directory, LedgerFile.FileName));
-        Assert.Equal(SettlementTable.MaxPartsPerCounterparty, file.QueryInt64("SELECT count(*) FROM heard WHERE known = 1"));
-        Assert.Equal(SettlementTable.MaxStrangerParts, file.QueryInt64("SELECT count(*) FROM heard WHERE known = 0"));
+        Assert.Equal(SettlementTable.MaxPartsPerTrustedPeer, file.QueryInt64("SELECT count(*) FROM heard WHERE author = 'friend'"));
+        Assert.InRange(file.QueryInt64("SELECT count(*) FROM heard WHERE known = 0"), 100, 299);
         var heard = ledger.Settlements.Read(Round).Received;
         Assert.Equal(SettlementTable.MaxReceivedParts, heard.Count);
         Assert.Equal((A, "1"), (heard[0].PeerId, heard[0].Lines[0].Net.Units));
         Assert.Equal(balances.Balances, ledger.Queries.GetBalances("", "", 10).Balances);
+
+        static bool IsTrusted(string author) => author == "friend";
+    }
+
+    [Fact]
+    public void Lines_about_circle_members_are_sealed_for_their_circle_only()
+    {
+        var (directory, stranger) = (new FakePeerDirectory(A), RatingsTests.CreateIdentity(9).PeerId.ToString());
+        var circle = directory.AddCircle("team", B);
+        var round = new LedgerEvents.RoundClosed(Round, 9, [new RoundLine(B, "USDC", 5, 5), new RoundLine(stranger, "USDC", 7, 7)]);
+        var parts = SettlementRecords.Seal(ChannelPair.Payer, round, new HybridClock(Time), directory);
+        Assert.Equal(
+            [(Contracts.Circles.Audience.Public, stranger, 0U, 1U), (circle.Audience, B, 1U, 2U)],
+            parts
+                .Select(part => SettlementRecords.Read(part, Now, out _)!)
+                .Select(r => (r.Envelope.Audience, r.Content.Lines.Single().Counterparty, r.Content.Part, r.Content.Parts))
+        );
     }
 
     [Fact]

@@ -1,0 +1,30 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Reputation;
+
+namespace Hyperspace.Actors.Matrix.Model;
+
+/// <summary>Extends the trust in peers to the keys of <see cref="OutcomeSource"/>. A circle's sums have full weight unless their author is blocked.</summary>
+/// <param name="trust">The weights of public sums, or null to weight them equally.</param>
+/// <param name="directory">The user's trust decisions.</param>
+internal sealed class SourceTrust(ITrust? trust, IPeerDirectory directory) : ITrust
+{
+    /// <inheritdoc/>
+    public long Version => (trust?.Version ?? 0) + directory.Version;
+
+    /// <inheritdoc/>
+    public double GetWeight(string peerId) => GetCircleWeight(peerId) ?? trust?.GetWeight(peerId) ?? 1;
+
+    /// <inheritdoc/>
+    public double GetEarnedWeight(string peerId) => GetCircleWeight(peerId) ?? trust?.GetEarnedWeight(peerId) ?? 1;
+
+    /// <inheritdoc/>
+    public double GetWitnessWeight(string peerId) => GetCircleWeight(peerId) ?? trust?.GetWitnessWeight(peerId) ?? 1;
+
+    /// <inheritdoc/>
+    public double GetReputation(string peerId) => trust?.GetReputation(peerId) ?? MinReputationFilter.Unknown;
+
+    private double? GetCircleWeight(string source) =>
+        OutcomeSource.GetCircle(source) is not { } circle ? null
+        : directory.IsTrusted(OutcomeSource.GetPeer(source), circle) ? 1
+        : 0;
+}

@@ -1,0 +1,76 @@
+using Akka.Actor;
+
+namespace Hyperspace.Actors.Reputation;
+
+/// <summary>
+/// Limits the journal space that strangers can use. Beyond the quota, their evidence is applied without an event, and reaches the disk with the next snapshot.
+/// A crash can lose that evidence.
+/// </summary>
+internal sealed partial class ReputationActor
+{
+    private static readonly TimeSpan DeferredSnapshotDelay = TimeSpan.FromHours(1);
+    private int _strangerEntries;
+    private int _strangerWrites;
+    private bool _hasDeferredEvidence;
+
+    private void PersistWithinQuota(IReadOnlyList<IReputationEvent> events, Action onApplied)
+    {
+        var entries = events.Sum(CountStrangerEntries);
+        if (_strangerWrites < ReputationLimits.MaxStrangerWrites && _strangerEntries + entries <= ReputationLimits.MaxStoredStrangerEntries)
+        {
+            (_strangerEntries, _strangerWrites) = (_strangerEntries + entries, _strangerWrites + Math.Sign(entries));
+        }
+        else if (entries > 0)
+        {
+            var isDeferred = events.ToLookup(e => CountStrangerEntries(e) > 0);
+            _state = isDeferred[true].Aggregate(_state, (state, e) => state.Apply(e));
+            events = [.. isDeferred[false]];
+            if (!_hasDeferredEvidence)
+            {
+                _hasDeferredEvidence = true;
+                Timers.StartSingleTimer(nameof(SnapshotDue), new SnapshotDue(), DeferredSnapshotDelay);
+            }
+        }
+
+        if (events.Count == 0)
+        {
+            onApplied();
+        }
+        else
+        {
+            PersistAllFor(Sender, events, Apply, onApplied);
+        }
+    }
+
+    private int CountStrangerEntries(IReputationEvent e) =>
+        e switch
+        {
+            ReplaysUpdated update => update.Replays.Count(replay => _state.IsStranger(replay.PeerId)),
+            RatingAccepted rating when _state.IsStranger(rating.Rater) => 1,
+            _ => 0,
+        };
+
+    private void SaveDeferredEvidence(IActorRef replyTo)
+    {
+        if (!_hasDeferredEvidence)
+        {
+            replyTo.Tell(Akka.Done.Instance);
+            return;
+        }
+
+        // The empty event gives the snapshot a sequence number of its own.
+        PersistFor(replyTo, new ReplaysUpdated("", [], _time.GetUtcNow()), _ =>
+        {
+            SaveSnapshot(CreateSnapshot());
+            replyTo.Tell(Akka.Done.Instance);
+        });
+    }
+
+    private ReputationSnapshot CreateSnapshot()
+    {
+        (_strangerEntries, _strangerWrites, _hasDeferredEvidence) = (0, 0, false);
+        return ReputationSnapshot.FromState(_state, _time.GetUtcNow());
+    }
+
+    private sealed record SnapshotDue;
+}
