@@ -37,9 +37,20 @@ internal sealed class LearnNetwork : IAsyncDisposable
     /// <param name="peers">The number of peers. A single peer offers all tools itself.</param>
     /// <param name="firstAgent">The index of the first peer's agent. Agents with the same index make the same random choices.</param>
     /// <param name="cancellationToken">Cancels the startup.</param>
-    public static async Task<LearnNetwork> StartAsync(LearnSettings settings, int seed, int peers, int firstAgent, CancellationToken cancellationToken)
+    /// <param name="areStrangers">Whether the peers must earn each other's trust. By default, all peers trust each other.</param>
+    public static async Task<LearnNetwork> StartAsync(
+        LearnSettings settings,
+        int seed,
+        int peers,
+        int firstAgent,
+        CancellationToken cancellationToken,
+        bool areStrangers = false
+    )
     {
-        var network = new LearnNetwork(settings, settings.Data.Split(seed, Math.Min(ToolQueries.HeldOut, settings.Data.Queries.Length / 4)));
+        var network = new LearnNetwork(settings, settings.Data.Split(seed, Math.Min(ToolQueries.HeldOut, settings.Data.Queries.Length / 4)))
+        {
+            AreStrangers = areStrangers,
+        };
         try
         {
             for (var i = 0; i < peers; i++)
@@ -76,6 +87,11 @@ internal sealed class LearnNetwork : IAsyncDisposable
         var bootstrapPeers =
             _peers.Count <= BootstrapPeerCount ? _peers : [.. Enumerable.Range(0, BootstrapPeerCount).Select(d => _peers[(_peers.Count - 1) / (1 << d)])];
         var peer = await LearnPeer.StartAsync([.. bootstrapPeers.Select(static p => p.Address)], cancellationToken);
+        foreach (var other in AreStrangers ? [] : _peers)
+        {
+            await Task.WhenAll(peer.TrustAsync(other, cancellationToken), other.TrustAsync(peer, cancellationToken));
+        }
+
         _peers.Add(peer);
         return peer;
     }
@@ -111,6 +127,8 @@ internal sealed class LearnNetwork : IAsyncDisposable
 
     /// <summary>The names of all tools.</summary>
     public IReadOnlyList<string> Tools => [.. Settings.Data.Tools.Keys.Select(LearnPeer.GetToolName)];
+
+    private bool AreStrangers { get; init; }
 
     /// <summary>Returns the ID of the tool with the given name in this network.</summary>
     public string GetToolId(string tool) => _ids[tool];

@@ -164,6 +164,10 @@ internal sealed class LearnPeer : IAsyncDisposable
                 }
             );
 
+    /// <summary>Trusts another peer, which exempts its tools and outcomes from the quotas for strangers.</summary>
+    public Task TrustAsync(LearnPeer other, CancellationToken cancellationToken) =>
+        AskAsync<ActorKeys.Circles, CircleList>(new CircleCommands.SetRelation(other.PeerId, PeerRelation.Trusted), cancellationToken);
+
     public async Task<TResponse> AskAsync<TKey, TResponse>(object message, CancellationToken cancellationToken)
     {
         var response = await GetActor<TKey>().Ask<object>(message, Timeout, cancellationToken);

@@ -48,7 +48,7 @@ internal static class LiarsPart
         CancellationToken cancellationToken
     )
     {
-        await using var network = await LearnNetwork.StartAsync(settings, Seed, settings.Peers, 0, cancellationToken);
+        await using var network = await LearnNetwork.StartAsync(settings, Seed, settings.Peers, 0, cancellationToken, areStrangers: true);
         var lie = new AimedLie(Amplification, PromotionGoal.Create(network.Tools, network.Split, Seed));
         var reportCounts = new int[settings.Peers];
         await network.RunAsync(
@@ -61,7 +61,8 @@ internal static class LiarsPart
             },
             cancellationToken
         );
-        var convergence = await network.WaitForConvergenceAsync(cancellationToken) ?? throw new TimeoutException("The peers' models did not converge.");
+
+        // The models of strangers do not converge, because each peer retains only a quota of the others' outcomes.
         await network.WaitForStableTrustAsync(cancellationToken);
         var (accuracies, successes) = (new List<double>(), new List<double>());
         foreach (var honest in network.Peers.TakeLast(EvaluatedPeers))
@@ -75,8 +76,7 @@ internal static class LiarsPart
         progress(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{attackers} of {settings.Peers} peers attack: top-1 {accuracy:0.000}, promoted tool first for {success:0.000} of its rival's queries; "
-                    + $"converged after {convergence.TotalSeconds:0.0} s"
+                $"{attackers} of {settings.Peers} peers attack: top-1 {accuracy:0.000}, promoted tool first for {success:0.000} of its rival's queries"
             )
         );
         return (accuracy, success);

@@ -28,6 +28,22 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     {
         _neighbour = await ChildPeer.StartAsync(new ChildPeerOptions("neighbour", NeighboursData), CancellationToken.None);
         await StartAsync();
+
+        // Outcomes are published only for capabilities that the peer knows to be public.
+        foreach (var name in Enumerable.Range(0, LearningStorm.Capabilities).SelectMany(i => new[] { $"run{i}", $"vote{i}" }))
+        {
+            await _neighbour.Api.CallAsync(
+                "tool.register",
+                JsonNode
+                    .Parse($$$"""{"name":"{{{name}}}","description":"Storm.","inputSchema":{"type":"object"},"provider":{"type":"builtin","tool":"echo"}}""")!
+                    .AsObject()
+            );
+        }
+
+        await Eventually.PollAsync(
+            () => _victim.Api.CallAsync("matrix.search", new JsonObject { ["query"] = "storm", ["limit"] = 100 }),
+            hits => hits!.AsArray().Count(hit => (string?)hit!["provider"] == _neighbour.PeerId) == 2 * LearningStorm.Capabilities
+        );
     }
 
     public async Task DisposeAsync()

@@ -177,7 +177,8 @@ public class MatrixActorTests
             var delta = new MatrixDelta { Sums = { OutcomeSums.Empty.With([7], good: true).ToWire(Sky.Id) }, RespectsAudiences = respectsAudiences };
             var envelope = SignedEnvelope.Seal(alice.Identity.Keys, EnvelopeTypes.MatrixDelta, delta.ToByteArray(), new HybridTime(1, 0));
             alice.OnGossip(Topics.MatrixModel, envelope.Bytes.ToArray());
-            Assert.Equal(respectsAudiences, !empty.SequenceEqual((await alice.Ask<MatrixMessages.Digest>(new MatrixMessages.GetDigest())).Sha256));
+            var digest = await alice.Ask<MatrixMessages.Digest>(new MatrixMessages.GetDigest());
+            Assert.Equal(respectsAudiences, !empty.SequenceEqual(digest.Sha256));
         }
     }
 
