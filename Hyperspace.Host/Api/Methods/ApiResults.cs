@@ -83,16 +83,20 @@ internal static class ApiResults
             tool.Reputation,
             RoundScore(tool.Score),
             tool.Tier,
-            tool.Relation switch
-            {
-                PeerRelation.Self => "own",
-                PeerRelation.Member => "circle",
-                PeerRelation.Trusted => "trusted",
-                _ => "stranger",
-            },
+            ToTrust(tool.Relation),
             directory.GetDisplayName(tool.PeerId),
             directory.GetAudienceName(tool.Definition.Audience)
         );
+
+    /// <summary>Returns the value of a result's <c>trust</c> field for a provider.</summary>
+    public static string ToTrust(PeerRelation relation) =>
+        relation switch
+        {
+            PeerRelation.Self => "own",
+            PeerRelation.Member => "circle",
+            PeerRelation.Trusted => "trusted",
+            _ => "stranger",
+        };
 
     /// <summary>Converts the result of a tool call to its API record.</summary>
     /// <param name="result">The result.</param>

@@ -89,12 +89,6 @@ internal static class MatrixMethods
             hit.Capability.Tags,
             hit.Capability.PeerId,
             query,
-            hit.Relation switch
-            {
-                PeerRelation.Self => "own",
-                PeerRelation.Member => "circle",
-                PeerRelation.Trusted => "trusted",
-                _ => "stranger",
-            }
+            ApiResults.ToTrust(hit.Relation)
         );
 }
