@@ -35,7 +35,9 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             await _neighbour.Api.CallAsync(
                 "tool.register",
                 JsonNode
-                    .Parse($$$"""{"name":"{{{name}}}","description":"Storm.","inputSchema":{"type":"object"},"provider":{"type":"builtin","tool":"echo"}}""")!
+                    .Parse(
+                        $$$"""{"name":"{{{name}}}","description":"Storm.","inputSchema":{"type":"object"},"provider":{"type":"builtin","tool":"code-review"}}"""
+                    )!
                     .AsObject()
             );
         }

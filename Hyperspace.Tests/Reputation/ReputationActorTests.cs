@@ -196,7 +196,13 @@ public sealed class ReputationActorTests
                 builder
                     .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Recorder(_published)))))
                     .WithReputation(),
-            services => services.AddSingleton(identity ?? Me).AddSingleton(new HybridClock(_time)).AddSingleton<TimeProvider>(_time).AddSingleton<IPeerDirectory>(new FakePeerDirectory(others: PeerRelation.Stranger)).AddTrust()
+            services =>
+                services
+                    .AddSingleton(identity ?? Me)
+                    .AddSingleton(new HybridClock(_time))
+                    .AddSingleton<TimeProvider>(_time)
+                    .AddSingleton<IPeerDirectory>(new FakePeerDirectory(others: PeerRelation.Stranger))
+                    .AddTrust()
         );
 
     private sealed class Recorder : ReceiveActor
