@@ -1,12 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Tests.Host;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>Tests that the command line connects to the local peer directly, because a proxy would receive the API token.</summary>
+/// <summary>Tests that the command line and the client connect to the local peer directly, because a proxy would receive the API token.</summary>
 public sealed class ProxyTests : IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly TcpListener _proxy = new(IPAddress.Loopback, 0);
@@ -57,5 +59,34 @@ public sealed class ProxyTests : IClassFixture<PeerProcessFixture>, IDisposable
         {
             mcp.Kill(entireProcessTree: true);
         }
+    }
+
+    [Fact]
+    public async Task Client_library_bypasses_the_default_proxy()
+    {
+        var previous = HttpClient.DefaultProxy;
+        var port = PeerLocation.Read(_peer.DataDirectory)!.Url.Port;
+
+        // The setting is global, so the proxy applies only to this peer's port.
+        HttpClient.DefaultProxy = new PortProxy(port, new Uri($"http://{_proxy.LocalEndpoint}"));
+        try
+        {
+            using var client = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = _peer.DataDirectory });
+            await client.CallAsync(new NodeInfo()).WaitAsync(HangGuard.Timeout);
+            Assert.False(_proxy.Pending());
+        }
+        finally
+        {
+            HttpClient.DefaultProxy = previous;
+        }
+    }
+
+    private sealed class PortProxy(int port, Uri proxy) : IWebProxy
+    {
+        public ICredentials? Credentials { get; set; }
+
+        public Uri GetProxy(Uri destination) => proxy;
+
+        public bool IsBypassed(Uri host) => host.Port != port;
     }
 }
