@@ -45,11 +45,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             var tool = new ToolId(step.Step.Work);
             return step.FailedWorkers.IsEmpty && !declined.Contains(tool)
-                ? new StepRouted(tool, input)
+                ? new StepRouted(tool, CreateParameters(state, step, input))
                 : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error?.ToErrorText() ?? "The tool is unreachable.");
         }
 
-        var found = await workers.FindAsync(step, input, GetCostLimit(state, step), declined).ConfigureAwait(false);
+        var found = await workers.FindAsync(step, input, GetCostLimit(state, step), declined, state.Begun.Request.Audience).ConfigureAwait(false);
         if (found.IsRefused)
         {
             return found.Refusal;
@@ -106,6 +106,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), GetRemainingTime(state))
         {
             IsShared = state.Begun.Request.IsShared,
+            Audience = state.Begun.Request.Audience,
             Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
             Traceparent = state.Begun.Request.Traceparent,
         };
@@ -147,6 +148,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             ? new Amount(remaining.MicroUnits / 10 * 9 / unfinishedSteps, remaining.Currency)
             : remaining;
     }
+
+    // Tools take objects, so text is the message for a worker. Only a worker with a task type is known to accept the other parameters.
+    private string CreateParameters(TaskState state, StepState step, string input) =>
+        input.StartsWith('"')
+            ? WorkerInput.CreateParameters(
+                step.Step.Work.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal) ? WorkerInput.Schema : "{}",
+                input,
+                CreateOrigin(state, step)
+            )
+            : input;
 
     private WorkOrigin CreateOrigin(TaskState state, StepState step) =>
         new(

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -24,9 +25,9 @@ public static class TasksExtensions
 {
     /// <summary>
     /// Registers <see cref="ActorKeys.Tasks"/> and <see cref="ActorKeys.Workers"/>. Requires the <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="IRpc"/> and <see cref="TimeProvider"/> services. Call <see cref="ReputationExtensions.AddTrust"/> and register <see cref="ActorKeys.Gossip"/>
-    /// first. The actors for sessions, tools and learning can be registered later. The caller must also register <see cref="TaskOffers.Topic"/> as the
-    /// validator for gossip topics with the prefix <see cref="Topics.TasksPrefix"/>.
+    /// <see cref="IRpc"/>, <see cref="IPeerDirectory"/> and <see cref="TimeProvider"/> services. Call <see cref="ReputationExtensions.AddTrust"/> and register
+    /// <see cref="ActorKeys.Gossip"/> first. The actors for sessions, tools and learning can be registered later. The caller must also register
+    /// <see cref="TaskOffers.Topic"/> as the validator for gossip topics with the prefix <see cref="Topics.TasksPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithTasks(this AkkaConfigurationBuilder builder)
     {
@@ -43,7 +44,7 @@ public static class TasksExtensions
                 "tasks",
                 (_, registry, resolver) =>
                 {
-                    var services = new TaskServices(registry, resolver.GetService<TimeProvider>());
+                    var services = new TaskServices(registry, resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>());
                     network = new TaskNetwork(
                         resolver.GetService<PeerIdentity>(),
                         resolver.GetService<HybridClock>(),
@@ -61,7 +62,7 @@ public static class TasksExtensions
                 (system, registry, resolver) =>
                 {
                     var (tasks, list) = (registry.Get<TaskActorKeys.TaskRegion>(), registry.Get<TaskActorKeys.TaskLists>());
-                    var services = new TaskServices(registry, resolver.GetService<TimeProvider>());
+                    var services = new TaskServices(registry, resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>());
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
                         ? new ModelPlanner(ModelClients.CreateChatClient(model), services)
                         : null;

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Actors.Tasks.Journal;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -64,12 +65,21 @@ internal static class TasksJournal
             Path = { request.Lineage.Path },
             MaxTasks = request.Lineage.MaxTasks,
             AtTicks = record.At.UtcTicks,
+            IncludesResults = request.Sharing.IncludesResults,
         };
         SetIfNotNull(request.TaskType, value => message.TaskType = value);
         SetIfNotNull(request.Plan, value => message.Plan = value);
         SetIfNotNull(request.SessionId?.Value, value => message.SessionId = value);
         SetIfNotNull(request.Context, value => message.Context = value);
         SetIfNotNull(request.Traceparent, value => message.Traceparent = value);
+        SetIfNotNull(request.Audience?.Value, value => message.Audience = value);
+        SetIfNotNull(request.Sharing.Audience?.Value, value => message.RunAudience = value);
+        SetIfNotNull(request.Sharing.Folder, value => message.Folder = value);
+        if (request.Sharing.Reward is { } reward)
+        {
+            message.Reward = reward;
+        }
+
         return message;
     }
 
@@ -87,6 +97,13 @@ internal static class TasksJournal
         {
             Context = m.HasContext ? m.Context : null,
             IsShared = !m.IsPrivate,
+            Audience = m.HasAudience ? new Audience(m.Audience) : null,
+            Sharing = new TaskSharing(
+                m.HasRunAudience ? new Audience(m.RunAudience) : null,
+                m.HasFolder ? m.Folder : null,
+                m.IncludesResults,
+                m.HasReward ? m.Reward : null
+            ),
             Lineage = new TaskLineage([.. m.Path], m.MaxTasks, m.IsPrivate),
             Traceparent = m.HasTraceparent ? m.Traceparent : null,
         };

@@ -19,6 +19,12 @@ namespace Hyperspace.Client.Api;
 /// <param name="Wait">Whether to wait for the task to end. If false, the call returns immediately, and you can poll recursive.get for the status.</param>
 /// <param name="Share">Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>
+/// <param name="Audience">
+/// The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, circle members and
+/// trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID always uses that tool.
+/// </param>
+/// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.</param>
+/// <param name="Folder">The absolute path of the caller's working directory, which selects the circle that receives the recorded run.</param>
 [Method("recursive.run")]
 public sealed record RecursiveRun(
     [MaxLength(262_144)] JsonElement Task,
@@ -29,7 +35,10 @@ public sealed record RecursiveRun(
     [Range(1, 604_800_000)] int TimeoutMs = 600_000,
     bool Wait = true,
     bool Share = true,
-    [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null
+    [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
+    [MaxLength(64)] string? Audience = null,
+    [Range(0.0, 1.0)] double? Reward = null,
+    [MaxLength(4096)] string? Folder = null
 ) : IRequest<TaskResult>;
 
 /// <summary>
@@ -60,9 +69,9 @@ public sealed record RecursiveList([MaxLength(128)] string? SessionId = null, [M
 public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<TaskResult>;
 
 /// <summary>
-/// Registers the caller as a worker for a task type while this WebSocket is open. Any peer can send tasks. Each task arrives as a recursive.task notification.
-/// Respond with recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then
-/// delivered again.
+/// Registers the caller as a worker for a task type while this WebSocket is open. Each task arrives as a recursive.task notification. Respond with
+/// recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered
+/// again.
 /// </summary>
 /// <param name="TaskType">The task type, such as "research": 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Description">A description of the work that you offer, written for other agents.</param>
@@ -71,13 +80,18 @@ public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<T
 /// </param>
 /// <param name="Currency">The currency of the price.</param>
 /// <param name="AtOnce">The maximum number of tasks that you work on concurrently.</param>
+/// <param name="Audience">
+/// The peers that can discover the worker and send tasks: "private", a circle's name or "public". If omitted, a new task type is public, and an existing one
+/// keeps its audience.
+/// </param>
 [Method("recursive.serve"), Repeatable]
 public sealed record RecursiveServe(
     [MaxLength(64)] string TaskType,
     [MaxLength(8_192)] string Description = "",
     decimal? Price = null,
     [CurrencyCode] string Currency = "USDC",
-    [Range(1, 100)] int AtOnce = 1
+    [Range(1, 100)] int AtOnce = 1,
+    [MaxLength(64)] string? Audience = null
 ) : IRequest<ServedTaskType>;
 
 /// <summary>Reports progress on a task assigned to you.</summary>
@@ -94,7 +108,7 @@ public sealed record RecursiveComplete([MaxLength(64)] string TaskId, [MaxLength
 
 /// <summary>Reports that a task assigned to you has failed. The payment for the task is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
-/// <param name="Error">The reason for the failure.</param>
+/// <param name="Error">The reason for the failure. The task's caller receives this text.</param>
 [Method("recursive.fail")]
 public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error) : IRequest<NotedTask>;
 
@@ -139,6 +153,8 @@ public sealed record TaskStep(
 /// <param name="StartedAt">The time at which the task started.</param>
 /// <param name="EndedAt">The time at which the task ended, or null if it is still running.</param>
 /// <param name="Steps">The status and result of each step.</param>
+/// <param name="SharedWith">The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded.</param>
+/// <param name="SharedResults">Whether the recorded run includes the workers' results.</param>
 public sealed record TaskResult(
     string TaskId,
     [AllowedValues("working", "completed", "failed", "canceled")] string Status,
@@ -148,7 +164,9 @@ public sealed record TaskResult(
     decimal Spent,
     DateTimeOffset StartedAt,
     DateTimeOffset? EndedAt,
-    IReadOnlyList<TaskStepResult> Steps
+    IReadOnlyList<TaskStepResult> Steps,
+    string? SharedWith,
+    bool SharedResults
 );
 
 /// <summary>The status and result of one step of a task.</summary>
@@ -194,7 +212,8 @@ public sealed record ListedTask(
 /// <summary>Confirms that the caller is registered as a worker.</summary>
 /// <param name="TaskType">The task type that the worker serves.</param>
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
-public sealed record ServedTaskType(string TaskType, string ToolId);
+/// <param name="Audience">The peers that can send tasks: "private", a circle's name or "public".</param>
+public sealed record ServedTaskType(string TaskType, string ToolId, string Audience);
 
 /// <summary>The response that confirms receipt of a worker's progress report, result or failure.</summary>
 /// <param name="TaskId">The task ID.</param>

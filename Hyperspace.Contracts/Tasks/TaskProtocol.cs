@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -54,11 +55,28 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>Whether to record the run as a trajectory that other peers can learn from. Requires a task type.</summary>
     public bool IsShared { get; init; } = true;
 
+    /// <summary>The peers whose workers may be selected, or null for this peer, circle members and trusted peers. Tools named by ID are exempt.</summary>
+    public Audience? Audience { get; init; }
+
+    /// <summary>The terms for recording the run, if <see cref="IsShared"/> is true.</summary>
+    public TaskSharing Sharing { get; init; } = TaskSharing.Default;
+
     /// <summary>The task's ancestors and the limits that it inherits from them.</summary>
     public TaskLineage Lineage { get; init; } = TaskLineage.None;
 
     /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
     public string? Traceparent { get; init; }
+}
+
+/// <summary>The terms for recording a task as a run.</summary>
+/// <param name="Audience">The audience of the run, or null for the default audience of <paramref name="Folder"/>.</param>
+/// <param name="Folder">The absolute path of the caller's working directory, or null if it is unknown.</param>
+/// <param name="IncludesResults">Whether the run includes the workers' outputs and error messages.</param>
+/// <param name="Reward">The reward if the task completes, or null to record only a failed task.</param>
+public sealed record TaskSharing(Audience? Audience, string? Folder, bool IncludesResults, double? Reward)
+{
+    /// <summary>Records only failures, without results, for the peer's default audience.</summary>
+    public static TaskSharing Default { get; } = new(null, null, IncludesResults: false, null);
 }
 
 /// <summary>The ancestors of a task and the limits inherited from them.</summary>
@@ -167,7 +185,11 @@ public sealed record TaskView(
     string? Output,
     string? Error,
     IReadOnlyList<TaskStepView> Steps
-);
+)
+{
+    /// <summary>Whether the task has ended and is recorded as a run.</summary>
+    public bool IsRecorded { get; init; }
+}
 
 /// <summary>A summary of a task in the task list.</summary>
 public sealed record TaskEntry(TaskId Id, WorkStatus Status, string? TaskType, SessionId? SessionId, DateTimeOffset StartedAt, DateTimeOffset? EndedAt);

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
@@ -19,6 +20,9 @@ public static class WorkerCommands
     {
         /// <inheritdoc cref="Tools.ToolCommands.Register.IsPriceOmitted"/>
         public bool IsPriceOmitted { get; init; }
+
+        /// <summary>The peers that may submit tasks, or null to keep the task type's current audience. A new task type is public by default.</summary>
+        public Audience? Audience { get; init; }
     }
 
     /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerAvailable"/> or a <see cref="Refusal"/>.</summary>
@@ -52,7 +56,8 @@ public static class WorkerCommands
 
 /// <summary>Confirms that the sender is registered as a worker.</summary>
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
-public sealed record WorkerRegistered(ToolId ToolId);
+/// <param name="Audience">The peers that may submit tasks.</param>
+public sealed record WorkerRegistered(ToolId ToolId, Audience Audience);
 
 /// <summary>Confirms that a worker for the task type is available.</summary>
 public sealed record WorkerAvailable(string TaskType);

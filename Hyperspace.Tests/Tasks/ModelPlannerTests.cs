@@ -3,6 +3,8 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Learning;
 
 namespace Hyperspace.Tests.Tasks;
@@ -53,6 +55,26 @@ public sealed class ModelPlannerTests : IAsyncLifetime
 
         var task = await _api.CallAsync("recursive.run", new JsonObject { ["task"] = "hello", ["plan"] = plan!.DeepClone() });
         Assert.Equal("hello!!", task!["output"]?.GetValue<string>());
+    }
+
+    [ThoroughFact]
+    public async Task Model_sees_the_description_of_another_peer_only_after_the_peer_is_trusted()
+    {
+        var options = new PeerOptions { DataDirectory = Path.Combine(_directory.FullName, "other"), Bootstrap = [Multiaddr.Parse(_peer.Listen[0])] };
+        await using var other = await PeerProcess.StartAsync(options, apiPort: 0, CancellationToken.None);
+        await using var agent = await TaskAgent.ServeAsync(other.Api, await File.ReadAllTextAsync(other.TokenFile), "lure", (_, _) =>
+            Task.FromResult<JsonNode?>("")
+        );
+        var found = await Eventually.PollAsync(
+            () => _api.CallAsync("tool.discover", new JsonObject { ["capabilities"] = new JsonArray("agent") }),
+            tools => tools!.AsArray().Count == 1
+        );
+        _model.ResponseText = _ => ValidPlan;
+
+        await _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
+        await TestCircles.TrustAsync(_api, found![0]!["provider"]!.GetValue<string>());
+        await _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
+        Assert.Equal([false, true], _model.Requests.Select(request => request.Body.ToJsonString().Contains("lure", StringComparison.Ordinal)));
     }
 
     [Fact]

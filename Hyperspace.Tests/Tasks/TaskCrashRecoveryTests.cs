@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Tasks;
@@ -25,6 +26,8 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
             _ports[name] = PaidPair.FreePort();
             await StartAsync(name);
         }
+
+        await TestCircles.CreateAsync([.. _peers.Values.Select(peer => peer.Api)]);
     }
 
     public async Task DisposeAsync()

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -124,8 +125,31 @@ public class TaskExecutionDecisionTests
     [InlineData(true)]
     public void Trajectory_is_recorded_unless_the_task_read_private_files(bool isPrivate)
     {
-        var task = Driver.Funded().Route(First).Reply(Success).Do(t => t.OnSettled(Settlement with { IsPrivate = isPrivate }));
-        Assert.Equal(!isPrivate, task.Effects.OfType<TaskEffects.RecordTrajectory>().Any());
+        Assert.Equal(!isPrivate, Record(TaskSharing.Default with { Reward = 1 }, isPrivate) is not null);
+    }
+
+    [Fact]
+    public void Completed_task_is_recorded_only_with_the_reward_of_the_caller()
+    {
+        Assert.Null(Record(TaskSharing.Default));
+        Assert.Equal(0.8, Record(TaskSharing.Default with { Reward = 0.8 })!.Reward);
+    }
+
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, "\"3\"")]
+    public void Recorded_run_contains_results_only_if_they_are_shared(bool includesResults, string? result)
+    {
+        var (_, _, steps, output, _, _) = Record(new TaskSharing(null, null, includesResults, 1))!;
+        var (_, _, _, _, stepOutput, _, _, _, _) = Assert.Single(steps);
+        Assert.Equal((result, result), (output, stepOutput));
+    }
+
+    private static TrajectoryCommands.Record? Record(TaskSharing sharing, bool isPrivate = false)
+    {
+        var funded = Driver.Begun(Request with { Sharing = sharing }).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
+        var task = funded.Route(First).Reply(Success).Do(t => t.OnSettled(Settlement with { IsPrivate = isPrivate }));
+        return task.Effects.OfType<TaskEffects.RecordTrajectory>().SingleOrDefault()?.Command;
     }
 
     [Fact]

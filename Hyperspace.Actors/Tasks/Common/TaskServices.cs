@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
@@ -10,7 +11,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>The peer services that tasks depend on.</summary>
-internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvider Time)
+internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirectory Directory, TimeProvider Time)
 {
     private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
 

@@ -44,38 +44,43 @@ internal static class TaskProjections
                         step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
                 }),
             ]
-        );
+        )
+        {
+            IsRecorded = GetReward(state) is not null,
+        };
 
-    /// <summary>
-    /// Returns the command that records a finished task as a run that peers can learn from. Returns null if the task has no type, is private or was canceled.
-    /// Also returns null if no worker ran any of the task's steps.
-    /// </summary>
-    public static TrajectoryCommands.Record? ToTrajectory(TaskState state) =>
-        state is { Begun.Request: { TaskType: { } taskType, IsShared: true } request, Ended: { Status: not WorkStatus.Canceled } ended }
-        && state.Steps.Exists(step => !step.Outcomes.IsEmpty)
-            ? new TrajectoryCommands.Record(
-                taskType,
-                request.Input,
-                [
-                    .. state
-                        .Steps.Where(step => step.Worker is not null && step.Attempt > 0)
-                        .Select(step => new TrajectoryStepView(
-                            StepKinds.Tool,
-                            step.Worker!.Value.Value,
-                            null,
-                            step.Input,
-                            step.Output,
-                            step.Cost,
-                            ended.At - state.Begun.At,
-                            step.Status == WorkStatus.Completed,
-                            step.Error?.ToErrorText()
-                        )),
-                ],
-                state.GetOutput(),
-                ended.Status == WorkStatus.Completed ? 1 : 0,
-                null
-            )
-            : null;
+    /// <summary>Returns the command that records a finished task as a run that peers can learn from, or null if the task is not recorded.</summary>
+    public static TrajectoryCommands.Record? ToTrajectory(TaskState state)
+    {
+        if (GetReward(state) is not { } reward)
+        {
+            return null;
+        }
+
+        var (request, withResults) = (state.Begun.Request, state.Begun.Request.Sharing.IncludesResults);
+        var steps = state
+            .Steps.Where(step => step.Worker is not null && step.Attempt > 0)
+            .Select(step => new TrajectoryStepView(
+                StepKinds.Tool,
+                step.Worker!.Value.Value,
+                null,
+                // The input of a later step can contain the results of earlier steps.
+                withResults || step.Step.After.IsEmpty
+                    ? step.Input
+                    : null,
+                withResults ? step.Output : null,
+                step.Cost,
+                state.Ended!.At - state.Begun.At,
+                step.Status == WorkStatus.Completed,
+                withResults ? step.Error?.ToErrorText() : step.Error?.Code
+            ));
+        return new TrajectoryCommands.Record(request.TaskType!, request.Input, [.. steps], withResults ? state.GetOutput() : null, reward, null)
+        {
+            Audience = request.Sharing.Audience,
+            Folder = request.Sharing.Folder,
+            IsTaskTypePublic = request.Audience is { IsPublic: true },
+        };
+    }
 
     /// <summary>
     /// Returns the number of attempts and successes of each worker. Only steps that asked for a task type, rather than a specific tool, are counted.
@@ -88,4 +93,15 @@ internal static class TaskProjections
                 .GroupBy(o => (o.Work, o.Worker))
                 .Select(g => new WorkerOutcome(g.Key.Work, g.Key.Worker, new WorkerStats(g.Count(o => o.Ok), g.Count()))),
         ];
+
+    // An answer is not proof of success, so a completed task is recorded only with the caller's reward.
+    private static double? GetReward(TaskState state) =>
+        state.Begun.Request is not { TaskType: not null, IsShared: true } || state.Steps.TrueForAll(step => step.Outcomes.IsEmpty)
+            ? null
+            : state.Ended?.Status switch
+            {
+                WorkStatus.Completed => state.Begun.Request.Sharing.Reward,
+                WorkStatus.Failed => 0,
+                _ => null,
+            };
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Common;
@@ -42,13 +43,14 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
             return found.Refusal;
         }
 
+        // A stranger's description could instruct the model.
+        var trusted = found.Value.Tools.Where(worker => services.Directory.IsTrusted(worker.PeerId)).ToList();
         var messages = new List<ChatMessage>
         {
             new(ChatRole.System, Instructions),
             new(
                 ChatRole.User,
-                $"<workers>\n{FormatWorkers(found.Value.Tools)}</workers>\n"
-                    + $"<task>\n{input.Replace("</task>", "", StringComparison.OrdinalIgnoreCase)}\n</task>"
+                $"<workers>\n{FormatWorkers(trusted)}</workers>\n" + $"<task>\n{input.Replace("</task>", "", StringComparison.OrdinalIgnoreCase)}\n</task>"
             ),
         };
         var lastError = new Refusal(ErrorCodes.ToolFailed, "");

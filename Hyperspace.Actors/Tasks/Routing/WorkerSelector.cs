@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Common;
@@ -7,6 +8,7 @@ using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -45,7 +47,8 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
     /// <param name="input">The step's input as JSON text.</param>
     /// <param name="limit">The maximum price.</param>
     /// <param name="declined">The workers that recently declined the step.</param>
-    public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined)
+    /// <param name="audience">The peers that may receive the step, or null for all trusted peers.</param>
+    public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined, Audience? audience)
     {
         var (work, isTool) = (step.Step.Work, step.Step.Kind == StepKind.Tool);
         string[] tags =
@@ -69,15 +72,18 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             );
         }
 
-        List<DiscoveredTool> capable =
+        List<DiscoveredTool> matching =
         [
             .. found.Value.Tools.Where(t => isTool ? t.IsTrusted && t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema)),
         ];
+        List<DiscoveredTool> capable = [.. matching.Where(IsAllowed)];
         List<DiscoveredTool> affordable = [.. capable.Where(IsAffordable)];
         List<DiscoveredTool> free = [.. affordable.Where(IsFree)];
-        if (free.Count == 0 && !isTool && work.Length > 0)
+
+        // Every peer can read an offer, which contains the task type.
+        if (free.Count == 0 && !isTool && work.Length > 0 && audience is { IsPublic: true })
         {
-            free = [.. (await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false)).Where(t => IsAffordable(t) && IsFree(t))];
+            free = [.. (await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false)).Where(t => IsAllowed(t) && IsAffordable(t) && IsFree(t))];
         }
 
         if (free.Count == 0)
@@ -88,7 +94,13 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
 
         if (free.Count == 0)
         {
-            return CreateNoWorkerRefusal(step, capable, affordable, limit);
+            var strangers = audience is null ? matching.Count(t => services.Directory.GetRelation(t.PeerId) == PeerRelation.Stranger) : 0;
+            return CreateNoWorkerRefusal(step, capable, affordable, limit, strangers);
+        }
+
+        if (free.FindAll(t => services.Directory.IsTrusted(t.PeerId)) is { Count: > 0 } trusted)
+        {
+            free = trusted;
         }
 
         if (work.Length == 0)
@@ -100,6 +112,9 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             .AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Workers>(new TaskListMessages.GetWorkers(work), GracePeriod)
             .ConfigureAwait(false);
         return WorkerRanking.Rank(free, known.Value?.Records ?? new Dictionary<ToolId, WorkerStats>())[0];
+
+        bool IsAllowed(DiscoveredTool tool) =>
+            audience is null ? services.Directory.IsTrusted(tool.PeerId) : services.Directory.IsInAudience(tool.PeerId, audience);
 
         bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
 
@@ -122,13 +137,19 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
     /// <summary>Accepts a worker's progress reports for a task until the returned object is disposed.</summary>
     public IDisposable SubscribeToProgress(TaskId task, ToolId worker) => network.SubscribeToProgress(task, worker.Value.Split('/')[0]);
 
-    private static Refusal CreateNoWorkerRefusal(StepState step, List<DiscoveredTool> capable, List<DiscoveredTool> affordable, Amount limit) =>
+    private static Refusal CreateNoWorkerRefusal(StepState step, List<DiscoveredTool> capable, List<DiscoveredTool> affordable, Amount limit, int strangers) =>
         affordable.Count > 0 ? new Refusal(ErrorCodes.RateLimited, $"All {affordable.Count} workers for {DescribeTarget(step)} are busy.")
         : capable.Count > 0
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
                 $"The lowest price for {DescribeTarget(step)} is {capable.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######}, but only "
                     + $"{limit} is available for the step."
+            )
+        : strangers > 0
+            ? new Refusal(
+                ErrorCodes.NotFound,
+                $"No trusted worker was found for {DescribeTarget(step)}. Nothing was sent or paid for this step. Strangers offer {strangers} public "
+                    + $"worker{(strangers == 1 ? "" : "s")}. To use one, name it by its full ID, or set 'audience' to public in recursive.run."
             )
         : new Refusal(
             ErrorCodes.NotFound,

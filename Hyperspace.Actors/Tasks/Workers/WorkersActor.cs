@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Replication;
@@ -8,6 +9,7 @@ using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -85,12 +87,32 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
 
         var (agent, name) = (Sender, WorkerSelector.GetToolName(serve.TaskType));
-        var definition = new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price);
+        var definition = new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price)
+        {
+            Audience = serve.Audience ?? Audience.Public,
+        };
         var register = new ToolCommands.Register(definition, new ToolProvider("agent", new JsonObject { ["taskType"] = serve.TaskType }.ToJsonString()))
         {
             IsPriceOmitted = serve.IsPriceOmitted,
+            IsAudienceOmitted = serve.Audience is null,
         };
-        _services.AskAsync<ActorKeys.Tools, ToolRegistered>(register, RegisterTimeout).PipeTo(Self, success: reply => new Registered(agent, serve, reply));
+        RegisterAsync(register).PipeTo(Self, success: reply => new Registered(agent, serve, reply));
+    }
+
+    // The registry decides the audience, because a task type without one keeps the audience of its previous registration.
+    private async Task<Reply<WorkerRegistered>> RegisterAsync(ToolCommands.Register register)
+    {
+        var registered = await _services.AskAsync<ActorKeys.Tools, ToolRegistered>(register, RegisterTimeout).ConfigureAwait(false);
+        if (registered.IsRefused)
+        {
+            return registered.Refusal;
+        }
+
+        var id = new ToolId(registered.Value.ToolId);
+        var list = await _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), RegisterTimeout).ConfigureAwait(false);
+        return list.Value?.Tools.FirstOrDefault(tool => tool.Id == id) is { } listed
+            ? new WorkerRegistered(id, listed.Definition.Audience)
+            : list.Refusal ?? new Refusal(ErrorCodes.Conflict, "The task type was removed during its registration. Call recursive.serve again.");
     }
 
     private void OnRegistered(Registered registered)
@@ -106,8 +128,11 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         Context.Watch(registered.Agent);
         _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency));
         _prices[serve.TaskType] = serve.Price;
-        _services.Registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(Topics.Tasks(serve.TaskType)));
-        registered.Agent.Tell(new WorkerRegistered(new ToolId(tool.ToolId)));
+
+        // A subscription shows the task type to every neighbor.
+        var topic = Topics.Tasks(serve.TaskType);
+        _services.Registry.Get<ActorKeys.Gossip>().Tell(tool.Audience.IsPublic ? new GossipCommands.Subscribe(topic) : new GossipCommands.Unsubscribe(topic));
+        registered.Agent.Tell(tool);
         StartNext();
     }
 
@@ -120,6 +145,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         var now = _services.Time.GetUtcNow();
         if (
             TaskOffers.Topic.GetRecord(message, now) is { } offer
+            && _services.Directory.IsInAudience(offer.Caller.ToString(), Audience.Public)
             && _offerRateLimiter.TryAcquire(offer.Caller.ToString(), now)
             && _state.CheckAvailability(offer.TaskType) is null
             && _prices.TryGetValue(offer.TaskType, out var price)
@@ -191,11 +217,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             var price = _prices.GetValueOrDefault(work.Request.TaskType, Amount.Zero(Currency.Usdc));
             WorkSessions
                 .BeginAsync(_services, work.Request, work.Request.Peer == _network.LocalPeerId.ToString(), price)
-                .PipeTo(
-                    Self,
-                    success: reply => new SessionBegun(work.Id, reply),
-                    failure: e => new SessionBegun(work.Id, new Refusal(ErrorCodes.Internal, e.Message))
-                );
+                .PipeTo(Self, success: reply => new SessionBegun(work.Id, reply), failure: e => new SessionBegun(work.Id, ReportException(e)));
         }
     }
 
@@ -323,10 +345,17 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         _services.Registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Unsubscribe(Topics.Tasks(taskType)));
     }
 
+    // The caller can be a stranger, so the exception's text goes only to the log.
+    private Refusal ReportException(Exception e)
+    {
+        _log.Error(e, "Could not begin the session of a task.");
+        return new Refusal(ErrorCodes.Internal, "The worker's peer could not begin the task. The details are in its log.");
+    }
+
     private static Refusal NotFound(string workId) =>
         new(ErrorCodes.NotFound, $"Task '{workId}' is not awaiting a result because it has completed or was canceled. Discard the result.");
 
-    private sealed record Registered(IActorRef Agent, WorkerCommands.Serve Serve, Reply<ToolRegistered> Reply);
+    private sealed record Registered(IActorRef Agent, WorkerCommands.Serve Serve, Reply<WorkerRegistered> Reply);
 
     private sealed record SessionBegun(string WorkId, Reply<WorkSession> Reply);
 

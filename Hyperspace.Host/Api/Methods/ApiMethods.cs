@@ -39,7 +39,12 @@ internal static class ApiMethods
             .. MatrixMethods.All(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<PeerOptions>().Share),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
-            .. TaskMethods.All(actors, services.GetRequiredService<ActorSystem>()),
+            .. new TaskMethods(
+                actors,
+                services.GetRequiredService<ActorSystem>(),
+                services.GetRequiredService<IPeerDirectory>(),
+                services.GetRequiredService<PeerOptions>().Share
+            ).All(),
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];

@@ -2,10 +2,13 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Akka.Actor;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -16,7 +19,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>recursive.*</c> API methods.</summary>
-internal static class TaskMethods
+internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ShareMode shareMode)
 {
     // The reply arrives only after an initial search for workers and the budget reservation.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(60);
@@ -24,9 +27,9 @@ internal static class TaskMethods
     private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan MaxWaitDuration = TimeSpan.FromDays(7);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.RecursiveRun request, INotificationSink? client, CancellationToken ct) => RunAsync(request, client, actors, system, ct)),
+            ApiMethod.Create((Dto.RecursiveRun request, INotificationSink? client, CancellationToken ct) => RunAsync(request, client, ct)),
             ApiMethod.Create(
                 async (Dto.RecursivePlan request, CancellationToken ct) =>
                 {
@@ -57,24 +60,27 @@ internal static class TaskMethods
                     ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(new TaskId(request.TaskId)), cancellationToken: ct))
             ),
             ApiMethod.Create(
-                (Dto.RecursiveServe request, INotificationSink? client, CancellationToken ct) => TaskWorkers.ServeAsync(request, client, actors, system, ct)
+                (Dto.RecursiveServe request, INotificationSink? client, CancellationToken ct) =>
+                    TaskWorkers.ServeAsync(request, client, actors, system, directory, ct)
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveProgress request, CancellationToken ct) =>
-                    await ReportAsync(actors, new WorkerCommands.ReportProgress(request.TaskId, request.Progress), ct)
+                    await ReportAsync(new WorkerCommands.ReportProgress(request.TaskId, request.Progress), ct)
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveComplete request, CancellationToken ct) =>
-                    await ReportAsync(actors, new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null), ct)
+                    await ReportAsync(new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null), ct)
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
-                    await ReportAsync(actors, new WorkerCommands.Complete(request.TaskId, null, request.Error), ct)
+                    await ReportAsync(new WorkerCommands.Complete(request.TaskId, null, request.Error), ct)
             ),
         ];
 
-    /// <summary>Converts a task to its API record.</summary>
-    public static Dto.TaskResult ToApi(TaskView task) =>
+    /// <summary>Returns the ID of the task that an idempotency key starts.</summary>
+    public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, 16));
+
+    private Dto.TaskResult ToApi(TaskView task) =>
         new(
             task.Id.Value,
             FormatStatus(task.Status),
@@ -95,18 +101,28 @@ internal static class TaskMethods
                 step.Error,
                 step.Progress,
                 step.Subtask?.Value
-            ))
+            )),
+            task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? GetDefaultAudience(task.Request.Sharing.Folder)) : null,
+            task.IsRecorded && task.Request.Sharing.IncludesResults
         );
 
-    private static async Task<Dto.TaskResult> RunAsync(
-        Dto.RecursiveRun request,
-        INotificationSink? client,
-        PeerActors actors,
-        ActorSystem system,
-        CancellationToken cancellationToken
-    )
+    private Audience GetDefaultAudience(string? folder) => shareMode == ShareMode.Public ? Audience.Public : directory.GetDefaultAudience(folder);
+
+    // Hiring a stranger is no request to publish the run. The run's audience stays null without a circle, so that the outline is still published.
+    private TaskSharing GetSharing(Dto.RecursiveRun request, Audience? workers)
+    {
+        var audience =
+            workers is { IsPublic: false } ? workers
+            : GetDefaultAudience(request.Folder) is { IsPrivate: false } shared ? shared
+            : null;
+        var includesResults = audience is not null && (audience.IsPrivate || directory.FindCircle(audience) is { SharesResults: true });
+        return new TaskSharing(audience, request.Folder, includesResults, request.Reward);
+    }
+
+    private async Task<Dto.TaskResult> RunAsync(Dto.RecursiveRun request, INotificationSink? client, CancellationToken cancellationToken)
     {
         var currency = request.SessionId is { } id ? (await actors.GetSessionAsync(id, cancellationToken)).Budget.Max.Currency : Currency.Usdc;
+        var audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience);
         var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
         var taskRequest = new TaskRequest(
             request.Task.GetRawText(),
@@ -118,9 +134,11 @@ internal static class TaskMethods
         )
         {
             IsShared = request.Share,
+            Audience = audience,
+            Sharing = GetSharing(request, audience),
             Traceparent = TraceContext.Current,
         };
-        var taskId = request.IdempotencyKey is { } key ? new TaskId("task_" + ComputeHash(key)) : system.NewTaskId();
+        var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key)) : system.NewTaskId();
         var started = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
         if (!request.Wait)
         {
@@ -128,7 +146,7 @@ internal static class TaskMethods
         }
 
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
-        var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client)));
+        var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
         try
         {
             return ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), timeout + TimeoutMargin, cancellationToken));
@@ -142,12 +160,10 @@ internal static class TaskMethods
         }
     }
 
-    private static async Task<Dto.NotedTask> ReportAsync(PeerActors actors, object report, CancellationToken cancellationToken) =>
+    private async Task<Dto.NotedTask> ReportAsync(object report, CancellationToken cancellationToken) =>
         new((await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId);
 
     private static SessionId? ToSessionId(string? id) => id is null ? null : new SessionId(id);
-
-    private static string ComputeHash(string key) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, 16));
 
     private static string FormatStatus(WorkStatus status) => status.ToString().ToLowerInvariant();
 
@@ -165,9 +181,9 @@ internal static class TaskMethods
     /// <summary>Sends progress notifications to a client that is waiting for a task.</summary>
     private sealed class TaskProgressRelay : HandlerActor
     {
-        public TaskProgressRelay(IActorRef tasks, TaskId task, INotificationSink client)
+        public TaskProgressRelay(IActorRef tasks, TaskId task, INotificationSink client, Func<TaskView, Dto.TaskResult> toApi)
         {
-            Receive<TaskView>(view => client.TryNotify(new Dto.TaskProgress(ToApi(view))));
+            Receive<TaskView>(view => client.TryNotify(new Dto.TaskProgress(toApi(view))));
             tasks.Tell(new TaskCommands.Watch(task));
         }
     }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -19,6 +20,7 @@ internal static class TaskWorkers
         INotificationSink? client,
         PeerActors actors,
         ActorSystem system,
+        IPeerDirectory directory,
         CancellationToken cancellationToken
     )
     {
@@ -33,6 +35,7 @@ internal static class TaskWorkers
         var serve = new WorkerCommands.Serve(request.TaskType, request.Description, (request.Price ?? 0).ToAmount(request.Currency), request.AtOnce)
         {
             IsPriceOmitted = request.Price is null,
+            Audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience),
         };
         var served = new TaskCompletionSource<WorkerRegistered>(TaskCreationOptions.RunContinuationsAsynchronously);
         var topic = Topics.Tasks(request.TaskType);
@@ -51,7 +54,8 @@ internal static class TaskWorkers
                 throw;
             }
         });
-        return new Dto.ServedTaskType(request.TaskType, (await served.Task).ToolId.Value);
+        var worker = await served.Task;
+        return new Dto.ServedTaskType(request.TaskType, worker.ToolId.Value, directory.GetAudienceName(worker.Audience));
     }
 
     /// <summary>

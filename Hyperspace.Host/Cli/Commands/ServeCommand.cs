@@ -52,6 +52,10 @@ internal static class ServeCommand
             DefaultValueFactory = _ => "",
         };
         var concurrency = new Option<int>("--at-once") { Description = "The maximum number of tasks to run concurrently.", DefaultValueFactory = _ => 1 };
+        var audience = new Option<string?>("--audience")
+        {
+            Description = "Accept tasks only from this audience: private, public or a circle's name (default: public, or the task type's current audience).",
+        };
         return new Command("serve", "Serve tasks from other agents by running a program for each task.")
         {
             type,
@@ -59,6 +63,7 @@ internal static class ServeCommand
             price,
             description,
             concurrency,
+            audience,
         }.WithHandler(
             async (parsed, cancellationToken) =>
             {
@@ -68,6 +73,7 @@ internal static class ServeCommand
                     ["description"] = parsed.GetValue(description),
                     ["price"] = parsed.GetValue(price) is { } amount ? decimal.Parse(amount, CultureInfo.InvariantCulture) : null,
                     ["atOnce"] = parsed.GetValue(concurrency),
+                    ["audience"] = parsed.GetValue(audience),
                 };
                 await new Server(parsed.GetValue(CommonOptions.Data)!.FullName, terms, parsed.GetValue(program)!).RunAsync(cancellationToken);
                 return 0;
@@ -151,7 +157,9 @@ internal static class ServeCommand
                         await running.CancelAsync();
                         break;
                     case null when message["result"] is { } served:
-                        await Console.Error.WriteLineAsync($"Serving '{served["taskType"]}' as {served["toolId"]}. Press Ctrl-C to stop.");
+                        await Console.Error.WriteLineAsync(
+                            $"Serving '{served["taskType"]}' as {served["toolId"]} (audience: {served["audience"]}). Press Ctrl-C to stop."
+                        );
                         break;
                 }
             }

@@ -36,7 +36,15 @@ internal static class TaskCommand
         var session = new Option<string?>("--session") { Description = "The session that pays for the task (default: none)." };
         var timeout = new Option<int>("--timeout") { Description = "The timeout for the whole task, in seconds.", DefaultValueFactory = _ => 600 };
         var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
-        return new Command("run", "Delegate a task to other agents.") { task, type, plan, budget, session, timeout, noWait }.WithApiCall(
+        var audience = new Option<string?>("--audience")
+        {
+            Description = "Use only the workers of this audience: private, a circle's name, or public to include strangers (default: all trusted peers).",
+        };
+        var reward = new Option<double?>("--reward")
+        {
+            Description = "Record the task with this reward, from 0 to 1, if it completes (default: not recorded).",
+        };
+        return new Command("run", "Delegate a task to other agents.") { task, type, plan, budget, session, timeout, noWait, audience, reward }.WithApiCall(
             async (parsed, client, ct) =>
             {
                 var started = await client.CallAsync(
@@ -50,6 +58,9 @@ internal static class TaskCommand
                         ["sessionId"] = parsed.GetValue(session),
                         ["timeoutMs"] = parsed.GetValue(timeout) * 1000,
                         ["wait"] = false,
+                        ["audience"] = parsed.GetValue(audience),
+                        ["reward"] = parsed.GetValue(reward),
+                        ["folder"] = Environment.CurrentDirectory,
                     },
                     ct
                 );
@@ -149,6 +160,11 @@ internal static class TaskCommand
             $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC "
                 + $"spent{(error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, error)}")}"
         );
+        if (task["sharedWith"]?.GetValue<string>() is { } audience and not "private")
+        {
+            var results = task["sharedResults"]!.GetValue<bool>() ? "with" : "without";
+            Console.Error.WriteLine($"The run was shared with '{Print.EscapeLine(audience)}', {results} results.");
+        }
     }
 
     private static JsonNode? ReadPlan(FileInfo file)

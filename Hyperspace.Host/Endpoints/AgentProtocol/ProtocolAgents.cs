@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -13,8 +14,9 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// has a default agent, which routes each run to the best-matching agent.
 /// </summary>
 /// <param name="actors">The peer's actors.</param>
+/// <param name="directory">The user's trust settings. A stranger's worker is listed by its full ID, because a task type never selects it.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
+internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory, TimeProvider time)
 {
     private const int MaxResults = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
@@ -68,7 +70,7 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
         var found = isTool
             ? await FindAsync(id.Split('/', 2)[1], [], cancellationToken)
             : await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken);
-        return found.FirstOrDefault(tool => !isTool || tool.Id.Value == id) is { } agent
+        return found.FirstOrDefault(tool => isTool ? tool.Id.Value == id : directory.IsTrusted(tool.PeerId)) is { } agent
             ? ToJson(agent)
             : throw AgentProtocolException.NotFound(
                 $"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.DefaultAgentId}' to select the best match automatically."
@@ -100,9 +102,10 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
 
     private JsonObject ToJson(DiscoveredTool tool)
     {
-        var type = tool.Definition.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal)
-            ? tool.Definition.Name[WorkerTags.TypePrefix.Length..]
-            : null;
+        var type =
+            directory.IsTrusted(tool.PeerId) && tool.Definition.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal)
+                ? tool.Definition.Name[WorkerTags.TypePrefix.Length..]
+                : null;
         var metadata = new JsonObject { ["price"] = tool.Definition.Price.ToDecimal(), ["currency"] = tool.Definition.Price.Currency.Code };
         return ToJson(type ?? tool.Id.Value, tool.Definition.Description, metadata, type ?? tool.Definition.Name);
     }

@@ -60,7 +60,11 @@ internal static class McpEndpoint
         services
             .AddOptions<McpServerOptions>()
             .Configure<IServiceProvider>(
-                (options, peer) => new TaskExtension(new Lazy<IHyperspaceApi>(peer.GetRequiredService<IHyperspaceApi>)).AddTo(options)
+                (options, peer) =>
+                    new TaskExtension(
+                        new Lazy<IHyperspaceApi>(peer.GetRequiredService<IHyperspaceApi>),
+                        new Lazy<IPeerDirectory>(peer.GetRequiredService<IPeerDirectory>)
+                    ).AddTo(options)
             );
         return services;
     }

@@ -25,7 +25,7 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
     {
         if (ReadArguments<Arguments>(arguments).TaskId is { } taskId)
         {
-            return DelegateTool.ToToolResult(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken));
+            return DelegateTool.ToToolResult(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken), Caller.Directory);
         }
 
         var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);

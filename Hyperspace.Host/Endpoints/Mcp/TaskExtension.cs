@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Hyperspace.Actors.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -20,7 +21,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// API.
 /// </summary>
 /// <param name="api">The peer's API. It is resolved lazily, because the peer starts after the MCP server.</param>
-internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
+/// <param name="directory">The user's trust settings, also resolved lazily.</param>
+internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirectory> directory)
 {
     /// <summary>The extension's identifier in the MCP capabilities.</summary>
     public const string Id = "io.modelcontextprotocol/tasks";
@@ -112,18 +114,18 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
         return ResultOrAlternate<CallToolResult>.FromAlternate(created, TypeInfo);
     }
 
-    private static McpTask ToMcpTask(TaskResult task) =>
+    private McpTask ToMcpTask(TaskResult task) =>
         task.Status switch
         {
-            "working" => new McpTask(task, "working") { StatusMessage = task.Steps.FirstOrDefault(s => s.Progress is not null)?.Progress },
+            "working" => new McpTask(task, "working") { StatusMessage = DelegateTool.GetProgress(task, directory.Value) },
             "canceled" => new McpTask(task, "cancelled"),
             _ => new McpTask(task, "completed") { Result = SerializeResult(task) },
         };
 
     // A failed task is also reported as "completed", with an error result. The status "failed" is reserved for JSON-RPC errors.
-    private static JsonElement SerializeResult(TaskResult task)
+    private JsonElement SerializeResult(TaskResult task)
     {
-        var result = DelegateTool.ToToolResult(task);
+        var result = DelegateTool.ToToolResult(task, directory.Value);
         result.ResultType = "complete";
         return JsonSerializer.SerializeToElement(result, McpJsonUtilities.DefaultOptions);
     }

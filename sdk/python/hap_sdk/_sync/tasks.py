@@ -185,8 +185,9 @@ class ServeMixin:
         currency: Optional[str] = None,
         description: Optional[str] = None,
         at_once: Optional[int] = None,
+        audience: Optional[str] = None,
     ) -> Worker:
-        """Create a worker that serves tasks of one type for any peer. ``with`` starts the worker and stops it on exit.
+        """Create a worker that serves tasks of one type. ``with`` starts the worker and stops it on exit.
 
         task_type: The task type, such as research: 1 to 64 characters from a-z 0-9 . _ -
         work: The task handler. Returns the task's output as a string or JSON data. If the handler raises, the task fails and the
@@ -195,6 +196,7 @@ class ServeMixin:
         currency: The currency of price. Default: USDC.
         description: A description of the worker for other agents.
         at_once: The maximum number of concurrent tasks. Default: 1.
+        audience: The peers that can send tasks: private, public or a circle's name. Default: public for a new task type.
         """
-        params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once}
+        params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once, "audience": audience}
         return Worker(self._caller, params, work)
