@@ -8,6 +8,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Process;
@@ -78,6 +79,17 @@ public sealed class PersistentActorTests : IDisposable
 
         SetDiskFull(false);
 
+        // So far, the daily quotas have refused every payment before it reached a channel's journal.
+        SetDiskFull(true, only: "payments.db");
+        await Eventually.TrueAsync(async () =>
+        {
+            Assert.All(await Task.WhenAll(actors.Writes["a payment"](1), actors.Writes["a voucher"](1)), answer =>
+                Assert.Equal(ErrorCodes.JournalFailed, RefusalOf(answer))
+            );
+            return failed.ContainsKey(typeof(PayerChannelActor)) && failed.ContainsKey(typeof(PayeeChannelActor));
+        });
+        SetDiskFull(false, only: "payments.db");
+
         // If an actor is missing here, add a write for it to PersistentActors.
         await Eventually.PollAsync(
             () => Task.FromResult(string.Join(", ", JournaledActorTypes.Except(failed.Keys).Select(type => type.Name))),
@@ -127,9 +139,9 @@ public sealed class PersistentActorTests : IDisposable
     }
 
     /// <summary>Makes every write fail as if the disk were full, or restores normal writes.</summary>
-    private void SetDiskFull(bool isFull)
+    private void SetDiskFull(bool isFull, string? only = null)
     {
-        foreach (var (file, table) in WrittenTables)
+        foreach (var (file, table) in WrittenTables.Where(written => (only ?? written.File) == written.File))
         {
             using var connection = new SqliteConnection($"Data Source={Path.Combine(_directory.FullName, file)};Pooling=False");
             connection.Open();

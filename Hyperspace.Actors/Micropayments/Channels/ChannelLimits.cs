@@ -9,6 +9,9 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxChannels = 10_000;
 
+    /// <summary>The number of incoming channels from which strangers can open no more credit channels. The rest is reserved for trusted peers.</summary>
+    public const int MaxChannelsForStrangers = MaxChannels / 2;
+
     /// <summary>
     /// The maximum number of open channels per payer. A payer normally needs one per currency. It briefly needs more when a channel's deposit is used up,
     /// because the old channel takes time to close.
@@ -21,7 +24,7 @@ internal static class ChannelLimits
     /// </summary>
     public const int StrangerDebtDays = 10;
 
-    /// <summary>The lower bound of the limit that <see cref="StrangerDebtDays"/> defines, in micro-units. A small allowance still permits usual deposits.</summary>
+    /// <summary>The lower bound of the limit that <see cref="StrangerDebtDays"/> defines, in micro-units.</summary>
     public const ulong MinStrangerDebtMicro = 10_000_000;
 
     /// <summary>The maximum length of a request ID, in characters.</summary>

@@ -14,8 +14,10 @@ internal sealed partial class ChannelListActor
     private void RegisterCreditHandlers()
     {
         Command<AmountOwedLoaded>(owed =>
-            CommitAndReply(_state.Decide(owed.Admit, GetDefaultLimit(owed.Admit.PayerPeerId), owed.Micro), owed.Admit.ChannelId.Value)
-        );
+        {
+            var payer = owed.Admit.PayerPeerId;
+            CommitAndReply(_state.Decide(owed.Admit, GetDefaultLimit(payer), owed.Micro, _quotas.IsStranger(payer)), owed.Admit.ChannelId.Value);
+        });
         Command<CreditCommands.Get>(get => ReplyWithCredits(get.Counterparty));
         Command<CreditCommands.GetAvailable>(get => GetAvailableCreditAsync(_state, get).PipeTo(Sender, Self, failure: ToTimeoutRefusal));
         Command<CreditCommands.SetLimit>(set => Commit(_state.Decide(set), () => ReplyWithCredits(set.Counterparty)));

@@ -74,7 +74,13 @@ internal sealed partial record ChannelListState
     /// <param name="admit">The channel to admit.</param>
     /// <param name="defaultLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
     /// <param name="owedMicro">The amount that this peer owes the payer over credit channels, in micro-units.</param>
-    public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AdmitPayee admit, ulong defaultLimitMicro, ulong owedMicro = 0)
+    /// <param name="isStrangerCredit">Whether the channel is a stranger's credit channel, which costs nothing to open.</param>
+    public (object? Event, Refusal? Refusal) Decide(
+        ChannelListCommands.AdmitPayee admit,
+        ulong defaultLimitMicro,
+        ulong owedMicro = 0,
+        bool isStrangerCredit = false
+    )
     {
         var (_, open) = Credit.GetValueOrDefault((admit.PayerPeerId, admit.Deposit.Currency));
         var known = Payees.TryGetValue(admit.ChannelId, out var before);
@@ -84,7 +90,10 @@ internal sealed partial record ChannelListState
         {
             _ when known && before.Payer != admit.PayerPeerId => (null, Refuse("The channel belongs to a different payer.")),
             _ when known && admit.Deposit.MicroUnits <= before.Credit.MicroUnits => (null, null),
-            _ when !known && Payees.Count >= ChannelLimits.MaxChannels => (null, Refuse("This peer has reached its channel limit. Use another provider.")),
+            _ when !known && Payees.Count >= (isStrangerCredit ? ChannelLimits.MaxChannelsForStrangers : ChannelLimits.MaxChannels) => (
+                null,
+                Refuse("This peer has reached its channel limit. Use another provider.")
+            ),
             _ when !known && open >= ChannelLimits.MaxChannelsPerPayer => (
                 null,
                 Refuse($"The payer already has {open} open channels to this peer, which is the maximum. Use one of the open channels.")

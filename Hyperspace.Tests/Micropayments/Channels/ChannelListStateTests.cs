@@ -108,6 +108,15 @@ public class ChannelListStateTests
         Assert.NotNull(state.Decide(new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(1)), MaxCreditMicro).Refusal);
     }
 
+    [Fact]
+    public void Strangers_cannot_use_the_channels_that_are_reserved_for_trusted_peers()
+    {
+        var state = Enumerable.Range(0, ChannelLimits.MaxChannelsForStrangers).Aggregate(new ChannelListState(), (list, i) => Admit(list, $"c{i}", $"p{i}", 1));
+        var admit = new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(1));
+        Assert.NotNull(state.Decide(admit, MaxCreditMicro, isStrangerCredit: true).Refusal);
+        Assert.NotNull(state.Decide(admit, MaxCreditMicro).Event);
+    }
+
     private static ChannelListState Admit(ChannelListState state, string id, string payer, ulong depositMicro) =>
         state.Apply(state.Decide(new ChannelListCommands.AdmitPayee(new(id), payer, Amount.MicroUsdc(depositMicro)), MaxCreditMicro).Event!);
 }

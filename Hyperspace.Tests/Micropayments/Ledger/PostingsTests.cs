@@ -8,6 +8,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -270,7 +271,9 @@ public class PostingsTests
             .Select(property => (JournalFormat)property.GetValue(null)!)
             .ToHashSet();
         Assert.True(formats.Count >= 3);
-        Assert.Equal(formats, LedgerProjection.Formats.Values.ToHashSet());
+
+        // Quota totals move no money and are not in the payments journal.
+        Assert.Equal(formats, LedgerProjection.Formats.Values.Append(QuotaState.Format).ToHashSet());
     }
 
     [Fact]
