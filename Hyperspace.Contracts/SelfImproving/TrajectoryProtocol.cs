@@ -131,7 +131,7 @@ public static class TrajectoryCommands
     /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
     public sealed record Reflect(string TaskType, string? Execution, bool Success, IReadOnlyList<string> Insights) : ITaskTypeMessage
     {
-        /// <summary>The audience that the user asked for. If null, the audience of a private or circle run is used, and otherwise the default audience.</summary>
+        /// <summary>The requested audience. If null, the audience of a private or circle run is used, and otherwise the default audience.</summary>
         public Audience? Audience { get; init; }
 
         /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
@@ -164,7 +164,7 @@ public static class TrajectoryCommands
         /// <summary>Whether to also return strangers' lessons, in <see cref="LearningContext.PublicBullets"/>.</summary>
         public bool IncludesPublic { get; init; }
 
-        /// <summary>Whether to subscribe to the task type, which reveals its name to strangers. A peer that shares whole runs publicly always subscribes.</summary>
+        /// <summary>Whether to subscribe to the task type, which reveals its name to strangers. A peer that shares publicly always subscribes.</summary>
         public bool IsTaskTypePublic { get; init; }
 
         /// <summary>

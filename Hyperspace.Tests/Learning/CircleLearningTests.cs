@@ -44,7 +44,7 @@ public class CircleLearningTests
             new()
             {
                 ["tool"] = "ledger",
-                ["arguments"] = new Dictionary<string, string> { ["path"] = "limits.md" },
+                ["arguments"] = new Dictionary<string, string> { ["file"] = "limits.md" },
             }
         );
         var report = await CallAsync(
@@ -61,7 +61,7 @@ public class CircleLearningTests
 
         await using var reader = await ConnectAsync(member);
         await Eventually.PollAsync(RecallAsync, text =>
-            text.Contains("- Ask once. (from laptop0)") && text.Contains("/ledger {\"path\":\"limits.md\"} -> succeeded")
+            text.Contains("- Ask once. (from laptop0)") && text.Contains("/ledger {\"file\":\"limits.md\"} -> succeeded")
         );
         Assert.Equal(TaskType, Assert.Single(await reader.ListPromptsAsync()).Name);
         foreach (var peer in network.Members)
@@ -93,6 +93,15 @@ public class CircleLearningTests
         }
 
         await Eventually.PollAsync(RecallAsync, text => !text.Contains("Ask once.") && !text.Contains("ledger"));
+
+        // Results are shared after the author opts in, and stay available while the author is offline.
+        await author.CallAsync("circle.configure", new { name = TestCircles.Name, shareResults = true });
+        await CallAsync(writer, "call_tool", new() { ["tool"] = "ledger", ["arguments"] = new { file = "limits.md" } });
+        report = await CallAsync(writer, "report_outcome", new() { ["task_type"] = TaskType, ["score"] = 1 });
+        Assert.Contains("and the tool results", report, StringComparison.Ordinal);
+        await Eventually.PollAsync(RecallAsync, text => text.Contains("credit limit"));
+        await network.LeaveAsync(author);
+        Assert.Contains("credit limit", await RecallAsync(), StringComparison.Ordinal);
 
         Task<string> RecallAsync() => CallAsync(reader, "recall", new() { ["query"] = "acme billing" });
     }

@@ -90,7 +90,7 @@ internal sealed class PlaybookState
             ? new(Records, Tombstones)
             : new([.. Records.Where(record => isIncluded(record.Envelope))], [.. Tombstones.Where(tombstone => isIncluded(tombstone.Envelope))]);
 
-    /// <summary>Returns the changes that retract this peer's records of a lesson, one for each audience. The list is empty if there are no such records.</summary>
+    /// <summary>Returns the changes that retract this peer's records of a lesson, one for each audience.</summary>
     public IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Retract(string taskType, string bulletId) =>
         [
             .. _local

@@ -50,7 +50,7 @@ internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords C
     /// <summary>Returns whether a record comes from this peer, from one of its circles or from a trusted peer.</summary>
     public bool IsTrusted(SignedEnvelope record) => Directory.IsTrusted(AuthorIdCache.GetString(record.Author), record.Audience);
 
-    /// <summary>Returns whether a run is trusted. Outlines of this peer and of circle members are excluded, because their whole runs arrive separately.</summary>
+    /// <summary>Returns whether a run is trusted. Own and members' outlines are excluded, because their whole runs arrive separately.</summary>
     public bool IsTrusted(StoredTrajectory run) =>
         run.IsOutline ? Directory.GetRelation(run.Author) == PeerRelation.Trusted : Directory.IsTrusted(run.Author, run.Audience);
 

@@ -51,7 +51,7 @@ internal static class RunCompaction
         return (record, new RunBody(Convert.ToHexStringLower(hash), fullBytes));
     }
 
-    /// <summary>Compacts a run for an audience. A circle receives the whole run, because the full versions of truncated runs are served only if public.</summary>
+    /// <summary>Compacts a run for an audience. A circle receives the whole run, because only public runs can be fetched by hash.</summary>
     public static (Trajectory Record, RunBody? Body) Compact(Trajectory run, Audience audience) => audience.CircleId is null ? Compact(run) : (run, null);
 
     /// <summary>Returns the SHA-256 hash of the full run as lowercase hex, or null if <paramref name="run"/> was not truncated.</summary>

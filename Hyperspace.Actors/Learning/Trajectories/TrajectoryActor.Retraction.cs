@@ -35,7 +35,7 @@ internal sealed partial class TrajectoryActor
         }
     }
 
-    private async Task<object> RetractAsync(string id)
+    private async Task<RetractionResult> RetractAsync(string id)
     {
         var idBytes = Convert.FromHexString(id);
         var (found, _) = await _services.Store.FindAsync(_taskType, [idBytes], TrajectoryRules.MaxEnvelopeBytes).ConfigureAwait(false);
@@ -64,7 +64,9 @@ internal sealed partial class TrajectoryActor
             );
     }
 
-    private sealed record RetractionStored(SignedEnvelope Envelope, StoredTrajectory Record);
+    private abstract record RetractionResult;
 
-    private sealed record RetractionFailed(Refusal Refusal);
+    private sealed record RetractionStored(SignedEnvelope Envelope, StoredTrajectory Record) : RetractionResult;
+
+    private sealed record RetractionFailed(Refusal Refusal) : RetractionResult;
 }

@@ -63,7 +63,7 @@ internal sealed partial class TrajectoryStoreWriter
         }
     }
 
-    /// <summary>Evicts strangers' runs until an eighth of their quota is free. Every author's newest run takes priority over any author's second-newest.</summary>
+    /// <summary>Evicts strangers' runs until an eighth of their quota is free. Every author's newest run outlasts any author's second-newest.</summary>
     private void EvictStrangerRuns()
     {
         var (evicted, total) = (new List<(long TaskType, RunRow Run)>(), 0L);

@@ -32,7 +32,7 @@ internal static class LearningCommands
             var circle => $"the circle '{Print.EscapeLine(circle)}'",
         };
 
-    /// <summary>Adds the audience and the working directory to the parameters of a call. Values in the parameters are kept unless an audience is given.</summary>
+    /// <summary>Adds the audience and the working directory to the parameters of a call.</summary>
     internal static JsonObject WithAudience(this JsonObject parameters, string? audience)
     {
         parameters["folder"] ??= Environment.CurrentDirectory;
@@ -263,7 +263,7 @@ internal static class LearningCommands
     {
         var taskType = CreateTaskTypeArgument();
         var id = new Argument<string>("ID") { Description = "The ID of the run or lesson, as shown by 'hyperspace trajectories' or 'hyperspace playbook'." };
-        return new Command("retract", "Retract one of your runs or lessons from every peer that received it.") { taskType, id }.WithApiCall(
+        return new Command("retract", "Retract one of your runs or lessons.") { taskType, id }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("learning.retract", new JsonObject { ["taskType"] = parsed.GetValue(taskType), ["id"] = parsed.GetValue(id) }, ct),
             result => Console.Out.WriteLine($"Retracted from {string.Join(" and ", result!["audiences"]!.AsArray().Select(DescribeAudience))}.")

@@ -103,9 +103,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         );
         var recalled = await CallSuccessfullyAsync(client, "recall", new() { ["query"] = "counting the things served" });
         Assert.Contains("Ask once.", recalled, StringComparison.Ordinal);
-
-        // The seller is a stranger, so its result stays out of the example run.
-        Assert.Contains("/count {} -> succeeded", recalled, StringComparison.Ordinal);
+        Assert.Contains("served 1", recalled, StringComparison.Ordinal);
 
         // The remaining budget also survives when the peer no longer has the run in memory, such as after a restart.
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = _buyer.DataDirectory });
