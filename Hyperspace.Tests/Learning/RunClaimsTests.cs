@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.SelfImproving;
@@ -17,12 +18,18 @@ public class RunClaimsTests
     private const int Goals = 24;
     private const int Honest = 2;
     private const int Liar = 3;
+    private const int Copycat = 4;
     private const string Tool = "12D3KooWProvider/docs-search";
 
     [ThoroughFact]
     public async Task Author_gains_weight_when_claims_match_local_outcomes_and_loses_it_otherwise()
     {
         await using var peer = await LearningPeer.StartAsync(1, withReputation: true);
+        foreach (var author in new[] { Honest, Liar, Copycat })
+        {
+            peer.Directory.Set(Runs.Author(author).PeerId.ToString(), PeerRelation.Stranger);
+        }
+
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
         await peer.Sent<GossipCommands.Subscribe>();
         var strangers = (await GetReputationAsync(peer, Honest)).Weight;
@@ -52,7 +59,6 @@ public class RunClaimsTests
         Assert.Contains(liar.Reasons, reason => reason.Kind == "caught");
 
         // A claim that arrives after this peer's own run does not count as a prediction.
-        const int Copycat = 4;
         for (var i = 0; i < Goals; i++)
         {
             Claim(peer, i, Copycat, Outcome(i));

@@ -1,10 +1,12 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Tests.Matrix;
@@ -107,6 +109,13 @@ public sealed class MatrixAudienceTests
         Assert.Equal([OutcomeSource.Create(Self, Parse(words))], state.Model.Authors.Where(author => !state.Model.Find(author, id).Terms.IsEmpty));
         Assert.Equal(hasPublicSums, state.Unpublished.Contains(id));
     }
+
+    [Theory]
+    [InlineData(ShareMode.Outlines, "private", true)]
+    [InlineData(ShareMode.None, "private", false)]
+    [InlineData(ShareMode.Public, "public", true)]
+    public void Share_option_selects_the_recipients_of_a_vote_without_a_circle(ShareMode share, string words, bool counts) =>
+        Assert.Equal(new OutcomeSharing(Parse(words), counts), MatrixMethods.GetSharing(new Client.Api.MatrixFeedback(1), new FakePeerDirectory(), share));
 
     [Fact]
     public void Old_store_retains_its_sums_but_neither_serves_nor_republishes_their_words()

@@ -77,12 +77,14 @@ public sealed class CircleReputationTests
         await using var stranger = await CirclePeer.StartAsync("stranger");
         await payer.ConnectAsync(stranger);
         await TestCircles.CreateAsync([payer.Api, payee.Api, member.Api]);
-        var tool = await payee.CallAsync(
-            "tool.register",
-            JsonNode.Parse(
-                """{"name":"review","description":"Reviews.","inputSchema":{"type":"object"},"provider":{"type":"builtin","tool":"code-review"},"price":0.01}"""
-            )
-        );
+        var definition = JsonNode.Parse("""{"name":"review","description":"Reviews.","inputSchema":{"type":"object"},"price":0.01}""")!;
+        (definition["provider"], definition["audience"]) = (new JsonObject { ["type"] = "builtin", ["tool"] = "code-review" }, TestCircles.Name);
+        var tool = await payee.CallAsync("tool.register", definition);
+        await Eventually.PollAsync(() => payer.CallAsync("matrix.search", new { query = "reviews" }), hits => hits.AsArray().Count > 0);
+        var firstRating = new TaskCompletionSource<SignedEnvelope>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var ratings = member
+            .Get<ICircleRecords>()
+            .Subscribe(null, [EnvelopeTypes.Rating], (records, _) => Task.FromResult(firstRating.TrySetResult(records[0])));
         var session = (string)(await payer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"]!;
         var result = await payer.CallAsync(
             "tool.invoke",
@@ -95,6 +97,8 @@ public sealed class CircleReputationTests
             }
         );
         var requestId = (string)result["receipt"]!["requestId"]!;
+        var receipt = Rating.Parser.ParseFrom((await firstRating.Task.WaitAsync(HangGuard.Timeout)).Payload.Span).Receipt;
+        Assert.Equal(Ratings.HiddenToolName, Ratings.ReadReceipt(receipt.Memory, out _)!.Content.Tool);
         await payer.CallAsync("ledger.closeRound");
         await Eventually.PollAsync(() => member.CallAsync("reputation.get", new { peerId = payee.Id }), view => (double)view["reputation"]! > 0.5);
         await Eventually.PollAsync(() => member.CallAsync("ledger.settlements"), view => view["heard"]!.AsArray().Count == 1);

@@ -62,7 +62,8 @@ internal static class MatrixMethods
             ),
         ];
 
-    private static OutcomeSharing GetSharing(Dto.MatrixFeedback request, IPeerDirectory directory, ShareMode share) =>
+    /// <summary>Returns the requested recipients of a vote, given the peer's <c>--share</c> option.</summary>
+    internal static OutcomeSharing GetSharing(Dto.MatrixFeedback request, IPeerDirectory directory, ShareMode share) =>
         new(
             request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience)
                 : share == ShareMode.Public ? Audience.Public
