@@ -74,7 +74,7 @@ public class RunClaimsTests
         // A restart replays all runs, but only the claim for a goal that this peer had not attempted before adds to the tally.
         Claim(peer, Goals, Honest);
         await Eventually.TrueAsync(async () =>
-            (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, Goal(Goals), 1))).Trajectories[0].Input == Goal(Goals)
+            (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, Goal(Goals), 100))).Trajectories.Any(t => t.Input == Goal(Goals))
         );
         await peer.Engine.RestartAsync();
         await AttemptGoalAsync(peer, Goals);

@@ -79,7 +79,7 @@ public sealed class CircleReputationTests
         await TestCircles.CreateAsync([payer.Api, payee.Api, member.Api]);
         var definition = JsonNode.Parse("""{"name":"review","description":"Reviews.","inputSchema":{"type":"object"},"price":0.01}""")!;
         (definition["provider"], definition["audience"]) = (new JsonObject { ["type"] = "builtin", ["tool"] = "code-review" }, TestCircles.Name);
-        var tool = await payee.CallAsync("tool.register", definition);
+        await payee.CallAsync("tool.register", definition);
         await Eventually.PollAsync(() => payer.CallAsync("matrix.search", new { query = "reviews" }), hits => hits.AsArray().Count > 0);
         var firstRating = new TaskCompletionSource<SignedEnvelope>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var ratings = member
@@ -90,7 +90,7 @@ public sealed class CircleReputationTests
             "tool.invoke",
             new
             {
-                toolId = (string)tool["id"]!,
+                toolId = $"{payee.Id}/review",
                 sessionId = session,
                 @params = new { diff = "--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+b\n" },
                 maxPrice = 0.01,
