@@ -12,6 +12,10 @@ internal static class RouteSummaries
         route.Medium switch
         {
             Medium.Gossip when route.Name == Topics.Memory => new(SharedKinds.Sync, "Announcement that this peer stores note replicas"),
+            Medium.Gossip when route.Name.StartsWith(Topics.Capabilities, StringComparison.Ordinal) => new(
+                SharedKinds.Sync,
+                "Repeated announcement of this peer's public tools"
+            ),
             Medium.Gossip => Summary.FromContent(SharedKinds.Message, $"Messages on {route.Name}, {Unlisted}"),
             Medium.Subscription when route.Name.StartsWith(MessageSummaries.ReservedTopics, StringComparison.Ordinal) => Summary.FromNames(
                 SharedKinds.Subscription,

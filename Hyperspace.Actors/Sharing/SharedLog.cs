@@ -149,7 +149,8 @@ public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
         [
             .. from message in batch.Messages
             from summary in MessageSummaries.Describe(message, _self)
-            select new SharedEntry(summary.Kind, message.Route.To, summary.Id, summary.Text, message.At, message.At, 1),
+            group message.At by (Summary: summary, message.Route.To) into times
+            select new SharedEntry(times.Key.Summary.Kind, times.Key.To, times.Key.Summary.Id, times.Key.Summary.Text, times.Min(), times.Max(), times.Count()),
             .. from pair in batch.Counters
             where pair.Value.Unlisted > 0
             let summary = RouteSummaries.Describe(pair.Key)

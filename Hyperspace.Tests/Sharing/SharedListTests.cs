@@ -38,6 +38,7 @@ public sealed class SharedListTests
         Assert.EndsWith("""{"number":7}""", Assert.Single(await buyer.CallAsync(new SharedList(To: tool.Url.ToString()))).Summary, StringComparison.Ordinal);
         Assert.Equal("news: Hello", Assert.Single(await buyer.CallAsync(new SharedList("message", To: "public"))).Summary);
         Assert.NotEmpty(await seller.CallAsync(new SharedList("tool", Query: "count")));
+        await Eventually.PollAsync(() => seller.CallAsync(new SharedList("sync", Query: "Repeated announcement")), repeats => repeats.Count > 0);
         Assert.NotEmpty(await buyer.CallAsync(new SharedList("payment", To: ada.Peer.PeerId)));
         Assert.NotEmpty(await buyer.CallAsync(new SharedList("subscription", Query: "hyperspace/capabilities")));
         await Eventually.PollAsync(() => buyer.CallAsync(new SharedList("note", Query: "Encrypted")), notes => notes.Count > 0);
