@@ -16,7 +16,10 @@ public class DemoTests
             using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
             var report = await new DemoScenario(directory.FullName, Path.Combine(Root(), "docs"), step => phases.Add(step.Phase)).RunAsync(deadline.Token);
 
-            Assert.Equal(["start", "start", "start", "offer", "discover", "fail alone", "discover", "run, settle", "gossip", "learned", "settle"], phases);
+            Assert.Equal(
+                ["start", "start", "start", "circle", "offer", "discover", "fail alone", "discover", "run, settle", "gossip", "shared", "learned", "settle"],
+                phases
+            );
             Assert.True(DemoReport.GetSuccessRate(report.Before) < DemoReport.GetSuccessRate(report.After));
             Assert.Equal(1, DemoReport.GetSuccessRate(report.After));
             Assert.Equal(report.Money.Sum(m => m.PaidOverChannels), report.Money.Sum(m => m.Received));

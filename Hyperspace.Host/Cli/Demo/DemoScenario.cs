@@ -7,13 +7,15 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Demo;
 
 /// <summary>
-/// Runs the demo on three real peers, named A, B and C. Peer B sells a tool that searches the project's docs. Peer C first fails to answer some questions on
-/// its own. Peer A then experiments with the tool, pays for the calls and records its runs. Those runs reach C by gossip. Finally, C answers both the earlier
-/// questions and new ones, with a single call each. Every step verifies its result and throws <see cref="CommandException"/> on failure.
+/// Runs the demo on three real peers, named A, B and C. A and C form a circle. Peer B, a stranger to both, sells a tool that searches the project's docs. C
+/// first fails to answer some questions on its own. A then experiments with the tool, pays for the calls and records its runs, which reach C through the
+/// circle. Finally, C answers both the earlier questions and new ones, with a single call each. Every step verifies its result and throws
+/// <see cref="CommandException"/> on failure.
 /// </summary>
 internal sealed class DemoScenario(string directory, string documents, Action<DemoStep> onStep)
 {
     private const decimal Price = 0.002m;
+    private const string CircleName = "team";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
@@ -48,6 +50,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         await using var c = await RunStepAsync("start", () => joining[1], p => $"C started as process {p.ProcessId} and joins through B: {p.PeerId}");
         _latencies["peer start to ready"] = new[] { a, b, c }.Average(p => p.StartUp.TotalMilliseconds);
 
+        await RunStepAsync("circle", () => FormCircleAsync(a, c, cancellationToken), text => text);
         await RunStepAsync("offer", () => OfferAsync(b, cancellationToken), text => text);
         var toolForC = await RunStepAsync(
             "discover",
@@ -74,9 +77,10 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         var (context, receivedRuns) = await RunStepAsync(
             "gossip",
             () => WaitForExperienceAsync(c, a, runsOfA, cancellationToken),
-            r => $"C has {r.Count} of A's runs and {r.Context["bullets"]!.AsArray().Count} playbook bullets"
+            r => $"C has {r.Count} of A's runs from the circle, and {r.Context["bullets"]!.AsArray().Count} playbook bullets"
         );
         Require(receivedRuns > 0, "Demo failed: C received none of A's runs.");
+        await RunStepAsync("shared", () => VerifySharedAsync(a, cancellationToken), text => text);
         var after = await RunStepAsync(
             "learned",
             () => SolveAllAsync(agentC, [.. QuestionsOfC, .. NewQuestionsOfC], toolForC, tries: 1, cancellationToken),
@@ -116,7 +120,30 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     }
 
     private Task<ChildPeer> StartAsync(string name, string? bootstrap, CancellationToken cancellationToken) =>
-        ChildPeer.StartAsync(new ChildPeerOptions(name, Path.Combine(directory, name), bootstrap), cancellationToken);
+        ChildPeer.StartAsync(new ChildPeerOptions(name, Path.Combine(directory, name), bootstrap, Arguments: ["--name", name]), cancellationToken);
+
+    private static async Task<string> FormCircleAsync(ChildPeer admin, ChildPeer guest, CancellationToken cancellationToken)
+    {
+        await admin.Api.CallAsync("circle.create", new JsonObject { ["name"] = CircleName }, cancellationToken);
+        var invitation = await admin.Api.CallAsync("circle.invite", new JsonObject { ["name"] = CircleName }, cancellationToken);
+        await guest.Api.CallAsync("circle.join", new JsonObject { ["ticket"] = invitation!["ticket"]!.GetValue<string>() }, cancellationToken);
+        var members = await guest.Api.CallAsync("circle.members", new JsonObject { ["name"] = CircleName }, cancellationToken);
+        var names = members!.AsArray().Select(member => member!["displayName"]!.GetValue<string>()).Order(StringComparer.Ordinal);
+        return $"{string.Join(" and ", names)} form the circle '{CircleName}' with a ticket; B stays a stranger";
+    }
+
+    private static async Task<string> VerifySharedAsync(ChildPeer peer, CancellationToken cancellationToken)
+    {
+        async Task<long> CountAsync(string kind, string to) =>
+            (await peer.Api.CallAsync("shared.list", new JsonObject { ["kind"] = kind, ["to"] = to }, cancellationToken))!
+                .AsArray()
+                .Sum(item => item!["count"]!.GetValue<long>());
+
+        var (runs, outlines) = (await CountAsync("run", CircleName), await CountAsync("outline", "public"));
+        Require(runs > 0, $"Demo failed: {peer.Name} shared no runs with its circle.");
+        Require(await CountAsync("run", "public") + await CountAsync("lesson", "public") == 0, $"Demo failed: {peer.Name} published text to strangers.");
+        return $"{peer.Name} sent {runs} runs to its circle; the public received only {outlines} outlines, without questions or answers";
+    }
 
     private async Task<string> OfferAsync(ChildPeer b, CancellationToken cancellationToken)
     {
