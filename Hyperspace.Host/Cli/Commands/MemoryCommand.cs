@@ -80,7 +80,7 @@ internal static class MemoryCommand
                     },
                     ct
                 ),
-            found => Print.Table(new JsonArray([.. found!.AsArray().Select(WithAuthorName)]), ["score", "content", "author", "audience", "at", "id"])
+            found => Print.Table(new JsonArray([.. found!.AsArray().Select(MarkStranger)]), ["score", "content", "author", "audience", "at", "id"])
         );
     }
 
@@ -179,10 +179,10 @@ internal static class MemoryCommand
             Print.Fields
         );
 
-    private static JsonNode WithAuthorName(JsonNode? note)
+    private static JsonNode MarkStranger(JsonNode? note)
     {
         var row = note!.DeepClone();
-        row["author"] = row["authorName"]?.GetValue<string>() ?? (row["trusted"]!.GetValue<bool>() ? "" : "stranger ") + row["author"]!.GetValue<string>();
+        row["author"] = (row["trusted"]!.GetValue<bool>() ? "" : "stranger ") + row["author"]!.GetValue<string>();
         return row;
     }
 

@@ -57,7 +57,7 @@ internal static class Print
 
         var table = new Table().Border(TableBorder.Rounded);
         var names = array.Select(row => columns.Where(IsId).Select(c => PeerNames.FindOther(FormatValue(row![c]))).FirstOrDefault(n => n is not null)).ToList();
-        var hasNames = !columns.Contains("displayName") && names.Any(name => name is not null);
+        var hasNames = !columns.Any(column => column is "displayName" or "from") && names.Any(name => name is not null);
         foreach (var column in hasNames ? columns.Prepend("peer") : columns)
         {
             table.AddColumn(new TableColumn(column) { NoWrap = IsId(column) });
