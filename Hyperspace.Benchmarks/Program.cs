@@ -17,6 +17,8 @@ using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Tasks;
 using Hyperspace.Benchmarks.Telemetry;
 
+BenchmarkCircle.LiftDailyLimits();
+
 // BenchmarkDotNet measures individual functions, and scenarios measure the whole system. Each is a separate command.
 var json = new Option<bool>("--json") { Description = "Print one line of JSON instead of tables.", Recursive = true };
 var seconds = new Option<int>("--seconds") { Description = "The duration of each throughput measurement, in seconds.", DefaultValueFactory = _ => 3 };

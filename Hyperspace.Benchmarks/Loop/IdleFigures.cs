@@ -20,6 +20,7 @@ internal static class IdleFigures
         {
             await using var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
             await using var caller = await ChildPeer.StartAsync(Options("caller", provider.Listen), cancellationToken);
+            await BenchmarkCircle.FormAsync(provider.Api, caller.Api);
             var afterStart = await MeasureAfterStartAsync(caller, cancellationToken);
             await LoopScenario.MeasureCallsAsync(provider, caller, directory, cancellationToken);
             await Task.Delay(DelayAfterCalls, cancellationToken);

@@ -68,6 +68,7 @@ internal static class LoopScenario
                 cancellationToken
             );
             figures.Add(new Figure("startup time, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
+            await BenchmarkCircle.FormAsync(provider.Api, caller.Api);
 
             // Measure memory before the time-limited parts. A faster build does more work in them and would retain more data.
             if (BeginPart("calls"))

@@ -7,11 +7,13 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
@@ -62,10 +64,13 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 DataDirectory = Path.Combine(directory.FullName, "payer"),
                 Bootstrap = [Multiaddr.Parse(payee.Listen)],
                 ChannelDepositMicro = 1_000_000_000,
+                DailyLimitMicro = Amount.MaxMicroUnits,
             },
             0,
             cancellationToken
         );
+        using var payerApi = ApiClient.ForDataDirectory(Path.Combine(directory.FullName, "payer"));
+        await BenchmarkCircle.FormAsync(payee.Api, payerApi);
         return new ChannelFigures(directory, source, payee, payer);
     }
 

@@ -11,6 +11,9 @@ namespace Hyperspace.Benchmarks.Scale;
 /// <summary>Generates the data for the scale benchmark: records from many authors and capabilities from many peers.</summary>
 internal sealed class ScaleLoad(int taskTypes)
 {
+    /// <summary>The start of the IDs of the synthetic providers.</summary>
+    public const string ProviderPrefix = "peer";
+
     private const int Authors = 64;
     private const int CapabilitiesPerPeer = 20;
     private static readonly string[] Nouns =
@@ -78,7 +81,7 @@ internal sealed class ScaleLoad(int taskTypes)
             .Chunk(CapabilitiesPerPeer)
             .Select(numbers =>
             {
-                var peer = $"peer{numbers[0] / CapabilitiesPerPeer}";
+                var peer = $"{ProviderPrefix}{numbers[0] / CapabilitiesPerPeer}";
                 return new MatrixMessages.Offered(peer, [.. numbers.Select(i => CreateCapability(peer, i))], DateTimeOffset.UtcNow.AddDays(1));
             });
 

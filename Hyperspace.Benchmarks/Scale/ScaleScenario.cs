@@ -2,6 +2,8 @@ using System.Diagnostics;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning;
@@ -96,6 +98,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
                 },
             }
         );
+        builder.Services.AddSingleton<IPeerDirectory>(s => new TrustingDirectory(s.GetRequiredService<PeerDirectory>()));
         var host = builder.Build();
         await host.StartAsync(cancellationToken);
         return host;

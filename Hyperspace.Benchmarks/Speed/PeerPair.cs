@@ -33,6 +33,7 @@ internal sealed class PeerPair : IAsyncDisposable
         var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
         var callerOptions = Options("caller", provider.Listen);
         var pair = new PeerPair(directory, provider, await ChildPeer.StartAsync(callerOptions, cancellationToken), callerOptions);
+        await BenchmarkCircle.FormAsync(provider.Api, pair.Caller.Api);
         pair._session = await LoopScenario.BeginSessionAsync(pair.Caller, cancellationToken);
         return pair;
     }

@@ -9,6 +9,7 @@ using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Benchmarks.Speed;
 
@@ -25,7 +26,15 @@ internal static class RemoteToolSeeder
         await using var neighbours = await GossipingPeers.ConnectAsync(peer.Listen, 1, cancellationToken);
         await CapabilityFigures.WaitUntilAsync(() => neighbours[0].GetSubscribers(Topics.Capabilities).Count > 0, cancellationToken);
         var tools = ScaleLoad.CreateCapabilities(count).SelectMany(offered => offered.Capabilities).Select(ToToolDefinition).ToList();
-        await CapabilityFigures.PublishAsync(neighbours[0], tools.Chunk(ToolsPerRecord).Select(CreateRecord), cancellationToken, BatchSize);
+        var records = tools.Chunk(ToolsPerRecord).Select(CreateRecord).ToList();
+
+        // The search index retains only a small quota of strangers' tools.
+        foreach (var record in records)
+        {
+            await TestCircles.TrustAsync(peer.Api, record.Author.ToString());
+        }
+
+        await CapabilityFigures.PublishAsync(neighbours[0], records.Select(record => record.Bytes), cancellationToken, BatchSize);
         await CapabilityFigures.WaitUntilIdleAsync(peer, cancellationToken);
         await VerifyAsync(peer, tools, cancellationToken);
     }
@@ -39,12 +48,12 @@ internal static class RemoteToolSeeder
             Amount.MicroUsdc(100)
         );
 
-    private static ReadOnlyMemory<byte> CreateRecord(IReadOnlyList<ToolDefinition> tools)
+    private static SignedEnvelope CreateRecord(IReadOnlyList<ToolDefinition> tools)
     {
         var author = CapabilityFigures.CreateAuthor();
         using var keys = author.Keys;
         var record = CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1);
-        return CapabilityRecords.Seal(author, record, new HybridClock(TimeProvider.System).Next()).Bytes;
+        return CapabilityRecords.Seal(author, record, new HybridClock(TimeProvider.System).Next());
     }
 
     private static async Task VerifyAsync(ChildPeer peer, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)

@@ -27,6 +27,7 @@ internal static class OverheadPart
                 new ChildPeerOptions("caller", Path.Combine(directory.FullName, "caller"), provider.Listen),
                 cancellationToken
             );
+            await BenchmarkCircle.FormAsync(provider.Api, caller.Api);
             var tool = new JsonObject
             {
                 ["name"] = "search",

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Telemetry;
@@ -36,6 +37,7 @@ internal sealed class TelemetryPeerPair : IAsyncDisposable
         await File.WriteAllTextAsync(Path.Combine(documents, "page.md"), "# Page\n\nA quick brown fox.\n", cancellationToken);
         var provider = await StartAsync("provider", null);
         var caller = await StartAsync("caller", provider.Listen);
+        await BenchmarkCircle.FormAsync(provider.Api, caller.Api);
         return new TelemetryPeerPair(name, provider, caller)
         {
             _remote = await RegisterAsync(provider, documents, cancellationToken),

@@ -241,7 +241,12 @@ internal sealed class PaidPair : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    private Task TrustAsync(ChildPeer payer) => Task.WhenAll(TestCircles.TrustAsync(Payee.Api, payer.PeerId), TestCircles.TrustAsync(payer.Api, Payee.PeerId));
+    // An older build has no trust settings. The benchmark that starts one lifts the limits for strangers instead.
+    private Task TrustAsync(ChildPeer payer) =>
+        Task.WhenAll(
+            _payeeProgram is null ? TestCircles.TrustAsync(Payee.Api, payer.PeerId) : Task.CompletedTask,
+            TestCircles.TrustAsync(payer.Api, Payee.PeerId)
+        );
 
     private Task FindToolAsync(ChildPeer payer) =>
         UntilAsync("the payer finds the tool", async () =>
