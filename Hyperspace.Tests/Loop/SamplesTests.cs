@@ -1,11 +1,23 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Runs the samples from the project's announcement call by call, checking the method names, parameters and response fields that they use.</summary>
-public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPairFixture>
+public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPairFixture>, IAsyncLifetime
 {
     private readonly PaidPair _pair = fixture.Value;
+
+    /// <summary>Forms a circle once, because only its members receive whole runs and the queries of votes.</summary>
+    public async Task InitializeAsync()
+    {
+        if ((await CallAsync("circle.list", "{}")).AsArray().Count == 0)
+        {
+            await TestCircles.CreateAsync([_pair.Payer.Api, _pair.Payee.Api]);
+        }
+    }
+
+    public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
     public async Task Sample_discovers_runs_learns_and_gossips()
