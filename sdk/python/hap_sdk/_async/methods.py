@@ -39,6 +39,7 @@ class BridgeMethods(Methods):
         currency: Optional[str] = None,
         capabilities: Optional[Sequence[str]] = None,
         headers: Optional[Mapping[str, str]] = None,
+        audience: Optional[str] = None,
     ) -> api.AnnouncedAgent:
         """Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. An
         existing agent works without modification. The agent card is published as is, so it must not contain secrets. Announcing the
@@ -52,8 +53,17 @@ class BridgeMethods(Methods):
         capabilities: Tags to publish in addition to the tags of the card's skills.
         headers: HTTP headers to send with every request to the agent, such as Authorization. The headers are stored in the data
             directory and are never displayed.
+        audience: The peers that can find and call the agent: "public", "private" or a circle's name. If omitted, a new registration is
+            public, and a replaced registration keeps its audience.
         """
-        params = {"agentCard": agent_card, "price": price, "currency": currency, "capabilities": capabilities, "headers": headers}
+        params = {
+            "agentCard": agent_card,
+            "price": price,
+            "currency": currency,
+            "capabilities": capabilities,
+            "headers": headers,
+            "audience": audience,
+        }
         return await self._caller.call("bridge.announceA2AAgent", params, api.AnnouncedAgent)
 
     async def register_mcp_server(
@@ -69,6 +79,10 @@ class BridgeMethods(Methods):
         capabilities: Optional[Sequence[str]] = None,
         start_timeout_ms: Optional[int] = None,
         stateless: Optional[bool] = None,
+        allow_read: Optional[Sequence[str]] = None,
+        allow_write: Optional[Sequence[str]] = None,
+        no_sandbox: Optional[bool] = None,
+        audience: Optional[str] = None,
     ) -> api.BridgedTools:
         """Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that
         parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has
@@ -90,6 +104,13 @@ class BridgeMethods(Methods):
             HTTP servers. After a timeout, the server continues to start, and the next registration waits for it again.
         stateless: Whether the stdio server keeps no state between calls, in memory or in files. If true, several processes of this peer
             may each run an instance and share the calls. Default: False.
+        allow_read: The absolute paths of the files and folders that a stdio server may read in its sandbox. The data directory stays
+            hidden.
+        allow_write: The absolute paths of the files and folders that a stdio server may read and write in its sandbox.
+        no_sandbox: Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's
+            keys. Default: False.
+        audience: The peers that can find and call the tools: "public", "private" or a circle's name. If omitted, a new registration is
+            public, and a replaced registration keeps its audience.
         """
         params = {
             "url": url,
@@ -102,6 +123,10 @@ class BridgeMethods(Methods):
             "capabilities": capabilities,
             "startTimeoutMs": start_timeout_ms,
             "stateless": stateless,
+            "allowRead": allow_read,
+            "allowWrite": allow_write,
+            "noSandbox": no_sandbox,
+            "audience": audience,
         }
         return await self._caller.call("bridge.registerMCPServer", params, api.BridgedTools)
 
@@ -174,8 +199,7 @@ class CircleMethods(Methods):
 
         name: The circle's name.
         expires_in_seconds: The ticket's lifetime, in seconds. Default: 86400.
-        reusable: Whether the ticket admits any number of peers, such as servers or CI jobs. Removing a member revokes all reusable
-            tickets. Default: False.
+        reusable: Whether the ticket admits any number of peers, such as servers or CI jobs. Default: False.
         """
         params = {"name": name, "expiresInSeconds": expires_in_seconds, "reusable": reusable}
         return await self._caller.call("circle.invite", params, api.CircleInvitation)
@@ -218,8 +242,8 @@ class CircleMethods(Methods):
         return await self._caller.call("circle.promote", params, api.Circle)
 
     async def remove(self, name: str, peer_id: str) -> api.Circle:
-        """Removes a member and rotates the circle's key. The peer keeps the records that it has already received. Only admins can
-        remove.
+        """Removes a member, rotates the circle's key and revokes all tickets. The peer keeps the records that it already has. Requires
+        an admin.
 
         name: The circle's name.
         peer_id: The member's peer ID or display name.
@@ -295,10 +319,12 @@ class LearningMethods(Methods):
         limit: Optional[int] = None,
         token_budget: Optional[int] = None,
         session_id: Optional[str] = None,
-        notes: Optional[Literal["mine", "network", "none"]] = None,
+        notes: Optional[Literal["circles", "mine", "network", "none"]] = None,
+        include_public: Optional[bool] = None,
+        private_task_type: Optional[bool] = None,
     ) -> api.RunContext:
-        """Returns playbook advice, example runs and notes to use in the next run. Also subscribes this peer to the task type. Pass the
-        returned context_id to self_improving.record_trajectory, so that this peer can learn whether the advice and examples helped.
+        """Returns trusted playbook advice, example runs and notes to use in the next run. Pass the returned context_id to
+        self_improving.record_trajectory, so that this peer can learn whether the advice and examples helped.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         input: The input of the next run.
@@ -306,8 +332,13 @@ class LearningMethods(Methods):
             Default: 8.
         token_budget: The maximum size of the returned text, in tokens (o200k encoding). If omitted, the size is unlimited.
         session_id: The ID of the session that the run will be recorded with.
-        notes: The notes to search for the input. "mine" searches your notes. "network" also searches shared notes, which sends hashes
-            of the input's words to other peers. "none" skips the search. Default: mine.
+        notes: The notes to search for the input. "circles" searches your notes and the notes of your circles. "mine" searches your
+            notes. "network" also queries other peers for the public notes of trusted authors. "none" skips the search. Default:
+            circles.
+        include_public: Whether to also return strangers' lessons, in public_bullets. This subscribes to the task type, like
+            learning.follow. Default: False.
+        private_task_type: Whether include_public must not subscribe to the task type. Set this if a model chose the name. Default:
+            False.
         """
         params = {
             "taskType": task_type,
@@ -316,24 +347,27 @@ class LearningMethods(Methods):
             "tokenBudget": token_budget,
             "sessionId": session_id,
             "notes": notes,
+            "includePublic": include_public,
+            "privateTaskType": private_task_type,
         }
         return await self._caller.call("learning.context", params, api.RunContext)
 
     async def follow(self, task_type: str) -> api.FollowedTaskType:
-        """Subscribes this peer to a task type, so that it receives other peers' runs of that type. The subscription persists across
-        restarts.
+        """Subscribes this peer to a task type's public runs and lessons. Every peer can see the subscription, which persists across
+        restarts. Circle records arrive without a subscription.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         """
         params = {"taskType": task_type}
         return await self._caller.call("learning.follow", params, api.FollowedTaskType)
 
-    async def playbook(self, task_type: str) -> api.PlaybookBullets:
-        """Returns the playbook of a task type, which contains the advice learned from earlier runs.
+    async def playbook(self, task_type: str, *, include_public: Optional[bool] = None) -> api.PlaybookBullets:
+        """Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        include_public: Whether to also return strangers' lessons, in public_bullets. Default: False.
         """
-        params = {"taskType": task_type}
+        params = {"taskType": task_type, "includePublic": include_public}
         return await self._caller.call("learning.playbook", params, api.PlaybookBullets)
 
     async def reflect(
@@ -343,24 +377,56 @@ class LearningMethods(Methods):
         *,
         execution: Any = None,
         task_type: Optional[str] = None,
-    ) -> api.PlaybookBullets:
+        audience: Optional[str] = None,
+        folder: Optional[str] = None,
+        preview: Optional[bool] = None,
+    ) -> api.RecordedLessons:
         """Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) that were added or reinforced.
 
         outcome: The outcome of the run.
         insights: The lessons learned from the run, one sentence each.
         execution: The run that produced the insights, as a trajectory ID or a free-form description.
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. Default: general.
+        audience: The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay
+            within that run's audience. Otherwise, the default is the default circle, or private if there is none.
+        folder: The absolute path of the agent's working directory, which selects the default circle.
+        preview: Whether to return the data that would be shared, without recording anything. Default: False.
         """
-        params = {"outcome": outcome, "insights": insights, "execution": execution, "taskType": task_type}
-        return await self._caller.call("learning.reflect", params, api.PlaybookBullets)
+        params = {
+            "outcome": outcome,
+            "insights": insights,
+            "execution": execution,
+            "taskType": task_type,
+            "audience": audience,
+            "folder": folder,
+            "preview": preview,
+        }
+        return await self._caller.call("learning.reflect", params, api.RecordedLessons)
 
-    async def task_types(self, *, query: Optional[str] = None, limit: Optional[int] = None) -> List[api.KnownTaskType]:
-        """Lists the task types that this peer or its connected peers subscribe to. The types that best match the query come first.
+    async def retract(self, task_type: str, id: str) -> api.Retraction:
+        """Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays
+        public.
+
+        task_type: The task type of the run or lesson.
+        id: The run's trajectory ID, or the lesson's bullet ID.
+        """
+        params = {"taskType": task_type, "id": id}
+        return await self._caller.call("learning.retract", params, api.Retraction)
+
+    async def task_types(
+        self,
+        *,
+        query: Optional[str] = None,
+        limit: Optional[int] = None,
+        trusted_only: Optional[bool] = None,
+    ) -> List[api.KnownTaskType]:
+        """Lists the task types that this peer, its circles or its connected peers use. The types that best match the query come first.
 
         query: A natural-language description of the task. If omitted, all task types match.
         limit: The maximum number of task types to return. Default: 100.
+        trusted_only: Whether to omit the task types that only strangers use. Strangers choose those names. Default: False.
         """
-        params = {"query": query, "limit": limit}
+        params = {"query": query, "limit": limit, "trustedOnly": trusted_only}
         return await self._caller.call("learning.taskTypes", params, api.KnownTaskType)
 
 
@@ -416,7 +482,7 @@ class LedgerMethods(Methods):
         since: Optional[str] = None,
         limit: Optional[int] = None,
     ) -> List[api.Income]:
-        """Returns this peer's income, net of refunds, grouped by tool, buyer or day.
+        """Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed.
 
         by: The field to group by. Days are in UTC. Default: tool.
         since: Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.
@@ -431,7 +497,8 @@ class LedgerMethods(Methods):
         deposits of existing channels are not affected.
 
         peer: The ID of the other peer.
-        limit: The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies.
+        limit: The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies. A stranger is
+            also bound by the daily allowance for all strangers (--stranger-credit).
         currency: The currency of the limit. Default: USDC.
         """
         params = {"peer": peer, "limit": limit, "currency": currency}
@@ -504,6 +571,11 @@ class LedgerMethods(Methods):
         params = {"account": account, "currency": currency, "after": after, "limit": limit}
         return await self._caller.call("ledger.statement", params, api.AccountStatement)
 
+    async def today(self) -> api.DailyUsage:
+        """Returns today's spending, and how much of the daily quotas strangers have used. The limits are start options, and no method
+        can change them."""
+        return await self._caller.call("ledger.today", {}, api.DailyUsage)
+
 
 class MatrixMethods(Methods):
     """matrix.*"""
@@ -515,17 +587,23 @@ class MatrixMethods(Methods):
         *,
         id: Optional[str] = None,
         query: Optional[str] = None,
+        audience: Optional[str] = None,
+        folder: Optional[str] = None,
     ) -> api.Feedback:
-        """Votes on a search result. The vote is gossiped and affects the search rankings of all peers, including this one. A vote for or
-        against this peer's own tool, skill or agent affects only this peer's rankings.
+        """Votes on a search result. The query goes only to the vote's audience. For a public capability, all peers also receive the
+        number of up and down votes, unless the peer runs with --share none. A vote on this peer's own tool, skill or agent affects
+        only this peer's rankings.
 
         vote: The vote: 1 if the result was useful, or -1 if it was not.
         id: The capability ID, as returned by matrix.search. Pass either id or result.
         query: The search query. Not required if result comes from matrix.search.
         result: A complete search result. A result from matrix.search replaces id and query. A result from tool.discover replaces only
             id.
+        audience: The peers that receive the query: "private", "public" or a circle's name. The default is the default circle. With
+            "private", no numbers are shared either.
+        folder: The absolute path of the agent's working directory, which selects the default circle.
         """
-        params = {"vote": vote, "id": id, "query": query, "result": result}
+        params = {"vote": vote, "id": id, "query": query, "result": result, "audience": audience, "folder": folder}
         return await self._caller.call("matrix.feedback", params, api.Feedback)
 
     async def register(
@@ -535,6 +613,7 @@ class MatrixMethods(Methods):
         description: str,
         *,
         tags: Optional[Sequence[str]] = None,
+        audience: Optional[str] = None,
     ) -> api.CapabilityName:
         """Publishes the description of a skill or agent of this peer, so that other peers can find it.
 
@@ -542,13 +621,16 @@ class MatrixMethods(Methods):
         name: The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.
         description: A description of the capability, written for agents.
         tags: Lowercase tags for discovery.
+        audience: The peers that can find the skill or agent: "public", "private" or a circle's name. If omitted, a new registration is
+            public, and a replaced registration keeps its audience.
         """
-        params = {"type": type, "name": name, "description": description, "tags": tags}
+        params = {"type": type, "name": name, "description": description, "tags": tags, "audience": audience}
         return await self._caller.call("matrix.register", params, api.CapabilityName)
 
     async def search(self, query: str, *, types: Optional[Sequence[str]] = None, limit: Optional[int] = None) -> List[api.Hit]:
         """Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and
-        how well each result worked for similar tasks across the network.
+        how well each result worked for similar tasks across the network. Fitting results from this peer, its circles and trusted
+        peers come before those of strangers. The query is not sent.
 
         query: A natural-language description of the task.
         types: The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.
@@ -603,7 +685,7 @@ class MemoryMethods(Methods):
         return await self._caller.call("memory.forget", params, api.ForgottenMemories)
 
     async def get(self, id: str) -> api.KeptMemory:
-        """Returns one of your notes, or a shared note, by ID.
+        """Returns one of your notes, a note of your circles or a public note, by ID.
 
         id: The note ID.
         """
@@ -630,7 +712,7 @@ class MemoryMethods(Methods):
         self,
         query: str,
         *,
-        scope: Optional[Literal["mine", "session", "network"]] = None,
+        scope: Optional[Literal["circles", "mine", "session", "network"]] = None,
         session_id: Optional[str] = None,
         tags: Optional[Sequence[str]] = None,
         since: Optional[str] = None,
@@ -640,8 +722,9 @@ class MemoryMethods(Methods):
         """Searches notes by content and returns the best matches first.
 
         query: The natural-language search query.
-        scope: The notes to search. "mine" searches your notes. "session" searches your notes from one session. "network" searches your
-            notes and all shared notes. Only "network" sends the query to other peers, as hashes of its words. Default: mine.
+        scope: The notes to search. "circles" searches your notes and the notes of your circles. "mine" searches your notes, and
+            "session" those from one session. "network" also searches all public notes, including those of strangers. Only "network"
+            queries other peers; strangers receive only short hash prefixes. Default: circles.
         session_id: Returns only notes from this session.
         tags: Returns only notes that have all of these tags.
         since: Returns only notes written at or after this time.
@@ -673,19 +756,24 @@ class MemoryMethods(Methods):
         tags: Optional[Sequence[str]] = None,
         expires_at: Optional[str] = None,
         replaces: Optional[str] = None,
+        audience: Optional[str] = None,
+        preview: Optional[bool] = None,
     ) -> api.StoredMemory:
-        """Stores a note in the distributed memory. Returns after two other peers have written the note to disk. If fewer than two other
-        peers are available, waits only for the available ones. The "copies" field of the result is the number of peers that store the
-        note, including this peer.
+        """Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns
+        after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available
+        ones.
 
         content: The content of the note. A value that is not a string is stored as JSON text.
         session_id: The ID of the session to associate with the note.
-        shared: Whether any peer can find the note. Secrets are redacted from shared notes. Private notes are encrypted before they
-            leave this peer. Default: False.
+        shared: Whether to share the note with your default circle. Without a circle, the note stays private. Secrets are redacted from
+            notes that are not private. Default: False.
         tags: Tags to filter by in memory.recall.
         expires_at: The time at which the note is deleted automatically. If omitted, the note does not expire.
         replaces: The ID of an older note of yours that this note supersedes. The older note is retained, and its replaced_by field
             refers to the new note.
+        audience: The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared".
+        preview: Whether to only return the data that would leave this peer and its recipients, without storing anything. Default:
+            False.
         """
         params = {
             "content": content,
@@ -694,6 +782,8 @@ class MemoryMethods(Methods):
             "tags": tags,
             "expiresAt": expires_at,
             "replaces": replaces,
+            "audience": audience,
+            "preview": preview,
         }
         return await self._caller.call("memory.store", params, api.StoredMemory)
 
@@ -1082,6 +1172,9 @@ class SelfImprovingMethods(Methods):
         session_id: Optional[str] = None,
         context_id: Optional[str] = None,
         repairs: Optional[str] = None,
+        audience: Optional[str] = None,
+        folder: Optional[str] = None,
+        private_task_type: Optional[bool] = None,
     ) -> api.RunPreview:
         """Previews the data that self_improving.record_trajectory would share, without recording anything. Returns the redacted run and
         a list of the redactions.
@@ -1094,6 +1187,10 @@ class SelfImprovingMethods(Methods):
         session_id: The ID of the session in which the run took place.
         context_id: The context ID that learning.context returned for this run.
         repairs: The trajectory ID of a failed run that this run repairs.
+        audience: The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or
+            private if there is none. With "private", no outline is published.
+        folder: The absolute path of the agent's working directory, which selects the default circle.
+        private_task_type: Whether to leave the task type out of the outline. Set this if a model chose the name. Default: False.
         """
         params = {
             "taskType": task_type,
@@ -1104,11 +1201,15 @@ class SelfImprovingMethods(Methods):
             "sessionId": session_id,
             "contextId": context_id,
             "repairs": repairs,
+            "audience": audience,
+            "folder": folder,
+            "privateTaskType": private_task_type,
         }
         return await self._caller.call("selfImproving.preview", params, api.RunPreview)
 
     async def query(self, task_type: str, *, input: Any = None, limit: Optional[int] = None) -> List[api.Run]:
-        """Returns the best known runs of a task type, ordered by similarity to the input.
+        """Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as
+        untrusted.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         input: The task input to find similar runs for.
@@ -1128,8 +1229,13 @@ class SelfImprovingMethods(Methods):
         session_id: Optional[str] = None,
         context_id: Optional[str] = None,
         repairs: Optional[str] = None,
+        audience: Optional[str] = None,
+        folder: Optional[str] = None,
+        private_task_type: Optional[bool] = None,
+        preview: Optional[bool] = None,
     ) -> api.RecordedRun:
-        """Records a run (trajectory) and gossips it to every peer that follows the run's task type.
+        """Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the
+        ID, success and cost of each call to a public tool.
 
         task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
         steps: The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB.
@@ -1140,6 +1246,11 @@ class SelfImprovingMethods(Methods):
         context_id: The context ID that learning.context returned for this run. The context is credited with the run's outcome once.
             This ID is not shared with other peers.
         repairs: The trajectory ID of a failed run with the same input that this run repairs.
+        audience: The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or
+            private if there is none. With "private", no outline is published.
+        folder: The absolute path of the agent's working directory, which selects the default circle.
+        private_task_type: Whether to leave the task type out of the outline. Set this if a model chose the name. Default: False.
+        preview: Whether to return the data that would be shared, without recording anything. Default: False.
         """
         params = {
             "taskType": task_type,
@@ -1150,6 +1261,10 @@ class SelfImprovingMethods(Methods):
             "sessionId": session_id,
             "contextId": context_id,
             "repairs": repairs,
+            "audience": audience,
+            "folder": folder,
+            "privateTaskType": private_task_type,
+            "preview": preview,
         }
         return await self._caller.call("selfImproving.recordTrajectory", params, api.RecordedRun)
 
@@ -1276,7 +1391,9 @@ class ToolMethods(Methods):
         timeout_ms: Optional[int] = None,
         explain: Optional[bool] = None,
     ) -> Union[List[api.Tool], api.Discovery]:
-        """Searches for tools in three sources (tiers), in order: the local registry, the DHT and gossip.
+        """Searches for tools in four sources (tiers), in order: the local registry, this peer's circles, the DHT and gossip. The query
+        is matched locally and is never sent to other peers. Matching tools of this peer, circle members and trusted peers rank ahead
+        of all strangers' tools.
 
         query: A natural-language description of the task.
         capabilities: The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.
@@ -1317,7 +1434,8 @@ class ToolMethods(Methods):
         """Calls a local or remote tool and charges the session's budget. The max_price parameter limits the price. If max_price is
         omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the
         current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither max_price nor a last
-        known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid.
+        known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. If the provider is a stranger and
+        the parameters contain a recognized secret, the call fails with OPERATION_DENIED and nothing is sent.
 
         tool_id: The tool ID, as returned by tool.discover.
         session_id: The ID of the session to charge.
@@ -1367,8 +1485,9 @@ class ToolMethods(Methods):
         price: Optional[api.Amount] = None,
         currency: Optional[str] = None,
         per_tokens: Optional[int] = None,
+        audience: Optional[str] = None,
     ) -> api.ToolName:
-        """Registers a tool on this peer and offers it to the network. Replaces any tool with the same name.
+        """Registers a tool on this peer and offers it to its audience. Replaces any tool with the same name.
 
         name: The tool name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.
         description: A description of the tool, written for agents.
@@ -1380,6 +1499,8 @@ class ToolMethods(Methods):
         currency: The currency of the price. Default: USDC.
         per_tokens: The number of tokens that the price covers. A positive value registers a streaming tool, and 0 registers a tool that
             returns a single result. Default: 0.
+        audience: The peers that can find and call the tool: "public", "private" or a circle's name. If omitted, a new registration is
+            public, and a replaced registration keeps its audience.
         """
         params = {
             "name": name,
@@ -1390,6 +1511,7 @@ class ToolMethods(Methods):
             "price": price,
             "currency": currency,
             "perTokens": per_tokens,
+            "audience": audience,
         }
         return await self._caller.call("tool.register", params, api.ToolName)
 
