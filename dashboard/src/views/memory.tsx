@@ -9,11 +9,13 @@ interface Note {
   content: string
   author: string
   at: string
+  audience: string
+  trusted?: boolean
 }
 
 export function Memory() {
   const [input, setInput] = useState('')
-  const [scope, setScope] = useState<'mine' | 'network'>('mine')
+  const [scope, setScope] = useState<'circles' | 'mine' | 'network'>('circles')
   const [query, setQuery] = useState('')
   const notes = useQuery<Note[]>(() => (query ? peer.memory.recall({ query, scope, limit: 30 }) : peer.memory.list({ limit: 30 })), `${scope} ${query}`)
   const submit = (event: Event) => {
@@ -25,12 +27,13 @@ export function Memory() {
       <form class="search" role="search" onSubmit={submit}>
         <input type="search" aria-label="Search notes" placeholder="Search notes" value={input} onInput={e => setInput(e.currentTarget.value)} />
         <select aria-label="Search scope" value={scope} onChange={e => setScope(e.currentTarget.value as typeof scope)}>
+          <option value="circles">Yours and your circles’</option>
           <option value="mine">Your notes</option>
-          <option value="network">All shared notes</option>
+          <option value="network">Also public notes</option>
         </select>
         <button class="primary">Search</button>
       </form>
-      {scope === 'network' && <p class="muted">Other peers see hashes of your search terms.</p>}
+      {scope === 'network' && <p class="muted">Trusted peers see hashes of your search terms. Strangers see only short prefixes of those hashes.</p>}
       <QueryResult of={notes}>
         {list =>
           list.length === 0 ? (
@@ -41,7 +44,7 @@ export function Memory() {
                 <li key={note.id}>
                   <p>{note.content}</p>
                   <small>
-                    {date(note.at)} · <Peer id={note.author} />
+                    {date(note.at)} · <Peer id={note.author} /> · {note.audience} {note.trusted === false && <span class="status warn">stranger</span>}
                   </small>
                 </li>
               ))}

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { Dialog, Field, Form } from '../components'
+import { useQuery } from '../data'
 import { peer } from '../peer'
 
 const kinds = [
@@ -21,6 +22,8 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
   const [name, setName] = useState('')
   const [description, setDescription] = useState('')
   const [price, setPrice] = useState('0.001')
+  const [audience, setAudience] = useState('public')
+  const circles = useQuery(() => peer.circle.list())
   const [source, setSource] = useState('')
   const [schema, setSchema] = useState('{ "type": "object" }')
   const [serverTools, setServerTools] = useState<string[]>()
@@ -29,7 +32,7 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
   const registerServer = (tools?: string[]) => {
     const [command = '', ...args] = splitCommand(source)
     const isUrl = /^https?:/.test(command)
-    return peer.bridge.registerMCPServer({ url: isUrl ? command : `stdio://${command}`, args, price, ...(tools && { tools }) })
+    return peer.bridge.registerMCPServer({ url: isUrl ? command : `stdio://${command}`, args, price, audience, ...(tools && { tools }) })
   }
 
   const submit = async () => {
@@ -41,7 +44,7 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
       return
     }
     const provider = kind === 'http' ? { type: 'http', url: source } : { type: 'builtin', tool: kind, ...(source && { folder: source }) }
-    await peer.tool.register({ name, description, price, inputSchema: kind === 'http' ? JSON.parse(schema) : {}, provider })
+    await peer.tool.register({ name, description, price, audience, inputSchema: kind === 'http' ? JSON.parse(schema) : {}, provider })
   }
 
   const needsChoice = kind === 'mcp' && !serverTools
@@ -100,6 +103,17 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
             ))}
             <small>This selection replaces any earlier selection for this server. Unselected tools are withdrawn.</small>
           </fieldset>
+        )}
+        {!needsChoice && (
+          <Field label="Audience" hint="Only these peers can find and call the tool.">
+            {id => (
+              <select id={id} value={audience} onChange={e => setAudience(e.currentTarget.value)}>
+                <option value="public">The public</option>
+                {circles.data?.filter(c => c.role !== 'removed').map(c => <option key={c.name} value={c.name}>Circle {c.name}</option>)}
+                <option value="private">This peer only</option>
+              </select>
+            )}
+          </Field>
         )}
         {!needsChoice && (
           <Field label="USDC per call" hint="Enter 0 for a free tool.">

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Neighbour, PeerEvent } from '../../../sdk/typescript/src/api'
 import { callsPerMinute, events, names, useQuery } from '../data'
-import { duration, number, time, today, toolName } from '../format'
+import { amount, duration, number, time, today, toolName } from '../format'
 import { Mesh, getRating } from '../mesh'
 import { Card, Empty, Money, Peer } from '../components'
 import { listen, peer } from '../peer'
@@ -35,13 +35,14 @@ export function Overview() {
 
 function Stats(props: { peers: number | undefined }) {
   const income = useQuery(() => peer.ledger.income({ by: 'day', since: today() }), 0, 5000)
-  const earned = income.data?.length === 0 ? [{ amount: 0, currency: 'USDC', calls: 0 }] : income.data
+  const earned = income.data?.length === 0 ? [{ amount: 0, owed: 0, currency: 'USDC', calls: 0 }] : income.data
   return (
     <dl class="figures">
       <div>
         <dt>Earned today</dt>
         <dd>
           {earned ? earned.map(e => <Money key={e.currency} of={e.amount} currency={e.currency} />) : '…'}
+          {earned?.map(e => Number(e.owed) > 0 && <small key={e.currency} class="owed">{amount(e.owed)} {e.currency} not paid yet</small>)}
         </dd>
       </div>
       <div>

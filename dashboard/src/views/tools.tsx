@@ -69,7 +69,7 @@ function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undef
   return (
     <tr>
       <td>
-        <b>{tool.name}</b>
+        <b>{tool.name}</b> <small class="muted">{tool.audience}</small>
         <p>{tool.description}</p>
       </td>
       <td class="number" data-name="Price">
