@@ -68,6 +68,35 @@ public class GatewayRpcProxyTests(PostgresServer server)
     }
 
     [ThoroughFact]
+    public async Task Member_serves_a_circle_tool_only_while_the_caller_is_in_the_circle()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
+        var buyer = await cluster.BuyerAtAsync(member);
+        await gateway.CallAsync("circle.create", new JsonObject { ["name"] = "guild" });
+        var tool = JsonNode.Parse("""{"name":"inner","description":"Counts.","inputSchema":{},"price":0.001,"audience":"guild"}""")!.AsObject();
+        tool["provider"] = new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() };
+        await gateway.CallAsync("tool.register", tool);
+        var number = 0;
+        Assert.Equal(ErrorCodes.ToolNotFound, await TryBuyAsync());
+
+        // The paid call goes to the member that hosts the channel, whose copy of the directory follows the gateway's.
+        var invitation = await gateway.CallAsync("circle.invite", new JsonObject { ["name"] = "guild" });
+        await buyer.CallAsync("circle.join", new JsonObject { ["ticket"] = invitation["ticket"]!.GetValue<string>() });
+        var served = member.Status.ServedCallCount;
+        await Eventually.PollAsync(TryBuyAsync, code => code is null);
+        Assert.True(member.Status.ServedCallCount > served);
+
+        await gateway.CallAsync("circle.remove", new JsonObject { ["name"] = "guild", ["peerId"] = buyer.Process.PeerId });
+        await Eventually.PollAsync(TryBuyAsync, code => code == ErrorCodes.ToolNotFound);
+
+        async Task<string?> TryBuyAsync() =>
+            await Record.ExceptionAsync(() => buyer.BuyAsync(gateway, ++number, tool: "inner")) is { } error
+                ? Assert.IsType<CommandException>(error).Code
+                : null;
+    }
+
+    [ThoroughFact]
     public async Task Free_calls_are_served_by_the_process_that_owns_the_callers_shard()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
