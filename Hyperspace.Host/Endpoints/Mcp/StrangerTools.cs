@@ -24,9 +24,9 @@ internal static partial class StrangerTools
     /// <summary>Returns whether a stranger provides the tool with the given ID.</summary>
     public static bool IsStrangerTool(this IPeerDirectory directory, string toolId) => !directory.IsTrusted(toolId.Split('/')[0]);
 
-    /// <summary>Returns whether a step of a session's trace is a call to a stranger's tool.</summary>
+    /// <summary>Returns whether a trace step may contain a stranger's text. The step of a delegated task does not name its workers, so it counts.</summary>
     public static bool IsStrangerCall(this IPeerDirectory directory, TraceStep step) =>
-        step.Name.Contains('/', StringComparison.Ordinal) && directory.IsStrangerTool(step.Name);
+        step.Kind == Contracts.State.StepKinds.Task || (step.Name.Contains('/', StringComparison.Ordinal) && directory.IsStrangerTool(step.Name));
 
     /// <summary>Returns a copy of a trace step whose output and error are cleaned, quoted and marked.</summary>
     public static TraceStep Mark(TraceStep step) =>

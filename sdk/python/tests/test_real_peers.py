@@ -222,6 +222,10 @@ class RealPeers(unittest.TestCase):
             failed = self.peer.recursive.run("nothing", task_type="sum", budget=0.5)
             self.assertEqual(("failed", 0), (failed.status, failed.spent))
             self.assertIn("'nothing' has no numbers.", failed.error or "")
+            with self.assertLogs("hap_sdk") as logs:
+                crashed = self.peer.recursive.run({"numbers": ["text"]}, task_type="sum", budget=0.5)
+            self.assertIn("unexpected error", crashed.error or "")
+            self.assertIn("TypeError", logs.output[0])
 
     def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
         ended: List[str] = []

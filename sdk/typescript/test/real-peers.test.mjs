@@ -67,6 +67,7 @@ test('a worker is paid for a completed task, and a thrown error fails the task',
   const failed = await caller.recursive.run({ task: 'nothing', taskType: 'sum', budget: 0.5 })
   assert.deepEqual([failed.status, failed.spent], ['failed', 0])
   assert.match(failed.error, /'nothing' has no numbers/)
+  assert.match((await caller.recursive.run({ task: { numbers: [] }, taskType: 'sum', budget: 0.5 })).error, /failed with an unexpected error/)
   ended.abort()
   await serving
 })
