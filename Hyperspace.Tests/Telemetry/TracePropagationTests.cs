@@ -125,6 +125,8 @@ public sealed class TracePropagationTests(PeerProcessFixture caller) : IClassFix
             return Task.FromResult<JsonNode?>("done");
         });
 
+        await caller.CallAsync("trust.set", new JsonObject { ["peerId"] = _tool.Split('/')[0] });
+
         // Retry, because no worker is found until the peers have exchanged gossip.
         await Eventually.TrueAsync(async () =>
         {
