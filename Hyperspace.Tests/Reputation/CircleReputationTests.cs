@@ -13,6 +13,7 @@ using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Clusters;
 
 namespace Hyperspace.Tests.Reputation;
 
@@ -77,10 +78,21 @@ public sealed class CircleReputationTests
         await using var stranger = await CirclePeer.StartAsync("stranger");
         await payer.ConnectAsync(stranger);
         await TestCircles.CreateAsync([payer.Api, payee.Api, member.Api]);
-        var definition = JsonNode.Parse("""{"name":"review","description":"Reviews.","inputSchema":{"type":"object"},"price":0.01}""")!;
-        (definition["provider"], definition["audience"]) = (new JsonObject { ["type"] = "builtin", ["tool"] = "code-review" }, TestCircles.Name);
+        using var folders = new TemporaryDirectories();
+        var folder = folders.Next();
+        await File.WriteAllTextAsync(Path.Combine(folder, "tides.md"), "The tide turns twice a day.");
+        var definition = JsonNode.Parse("""{"name":"tides","description":"Explains tides.","inputSchema":{"type":"object"},"price":0.01}""")!;
+        (definition["provider"], definition["audience"]) = (
+            new JsonObject
+            {
+                ["type"] = "builtin",
+                ["tool"] = "docs-search",
+                ["folder"] = folder,
+            },
+            TestCircles.Name
+        );
         await payee.CallAsync("tool.register", definition);
-        await Eventually.PollAsync(() => payer.CallAsync("matrix.search", new { query = "reviews" }), hits => hits.AsArray().Count > 0);
+        await Eventually.PollAsync(() => payer.CallAsync("matrix.search", new { query = "tides" }), hits => hits.AsArray().Count > 0);
         var firstRating = new TaskCompletionSource<SignedEnvelope>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var ratings = member
             .Get<ICircleRecords>()
@@ -90,9 +102,9 @@ public sealed class CircleReputationTests
             "tool.invoke",
             new
             {
-                toolId = $"{payee.Id}/review",
+                toolId = $"{payee.Id}/tides",
                 sessionId = session,
-                @params = new { diff = "--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+b\n" },
+                @params = new { query = "tide" },
                 maxPrice = 0.01,
             }
         );
