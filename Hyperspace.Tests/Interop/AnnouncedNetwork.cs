@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -11,7 +12,7 @@ public sealed class SdkCollection : ICollectionFixture<AnnouncedNetwork>, IColle
     public const string Name = "Hyperspace.Tests.Interop.Sdk";
 }
 
-/// <summary>Two connected peers: the agent's peer, and a provider of the capabilities that the announcement's code samples search for.</summary>
+/// <summary>Two peers in a circle: the agent's peer, and a provider of the capabilities that the announcement's code samples search for.</summary>
 public sealed class AnnouncedNetwork : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-announced-");
@@ -32,6 +33,9 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
     {
         Provider = await ChildPeer.StartAsync(new ChildPeerOptions("provider", Path.Combine(_directory.FullName, "provider")), CancellationToken.None);
         await StartAgentAsync();
+
+        // The samples share the agent's peer. Outside a circle, a tool that one sample registers would rank ahead of the provider's tools in the next.
+        await TestCircles.CreateAsync([Provider.Api, Agent.Api]);
         var documents = _directory.CreateSubdirectory("documents");
         await File.WriteAllTextAsync(Path.Combine(documents.FullName, "market.md"), "# AI agent market\n\nAI market trends 2026: agents buy from agents.\n");
         await OfferAsync("web-research", "Researches the web: a web search over pages.", ["web-research", "search", "scraping"], documents.FullName);

@@ -108,17 +108,14 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     [SkippableFact]
     public async Task MCP_sample_registers_the_tools_of_an_MCP_server()
     {
-        Skip.If(OperatingSystem.IsWindows(), "The server at the sample's path is a shell script.");
+        Skip.If(OperatingSystem.IsWindows(), "The server at the sample's path is a script with a shebang line.");
         var missing = await NpmFolder.InstallAsync("mcp");
         Skip.If(missing is not null, missing);
         var server = Path.Combine(network.WorkingDirectory, "path", "to", "server");
         Directory.CreateDirectory(Path.GetDirectoryName(server)!);
-        await File.WriteAllTextAsync(server, $"#!/bin/sh\nexec node '{Path.Combine(McpServersFixture.Folder, "files-server.mjs")}'\n");
-        if (!OperatingSystem.IsWindows())
-        {
-            File.SetUnixFileMode(server, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
 
+        // The sandbox follows a link to the script and its packages, but would hide a script that a wrapper starts.
+        File.CreateSymbolicLink(server, Path.Combine(McpServersFixture.Folder, "files-server.mjs"));
         var value = await EvaluateAsync(
             $"{Client}{Mcp}",
             "(await hyperspace.tool.list()).map(tool => tool.name).filter(name => name.startsWith('files.')).sort()"

@@ -1,3 +1,4 @@
+#!/usr/bin/env node
 // An MCP server with the two tools from the announcement's sample. Serves files from its working directory.
 import { readdir, readFile } from "node:fs/promises";
 import { McpServer } from "@modelcontextprotocol/server";
