@@ -1225,6 +1225,8 @@ class ServedTaskType(Record):
     """The task type that the worker serves."""
     tool_id: str
     """The ID of the tool that other peers call to reach the worker."""
+    audience: str
+    """The peers that can send tasks: "private", a circle's name or "public"."""
 
 
 class Session(Record):
@@ -1440,6 +1442,10 @@ class TaskResult(Record):
     """The time at which the task ended, or null if it is still running."""
     steps: List[TaskStepResult]
     """The status and result of each step."""
+    shared_with: Optional[str]
+    """The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded."""
+    shared_results: bool
+    """Whether the recorded run includes the workers' results."""
 
 
 class TaskStepResult(Record):

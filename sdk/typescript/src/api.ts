@@ -331,7 +331,7 @@ export interface Api {
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
     /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
     run(params: RecursiveRunParams, options?: CallOptions): Promise<TaskResult>
-    /** Registers the caller as a worker for a task type while this WebSocket is open. Any peer can send tasks. Each task arrives as a recursive.task notification. Respond with recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered again. */
+    /** Registers the caller as a worker for a task type while this WebSocket is open. Each task arrives as a recursive.task notification. Respond with recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered again. */
     serve(params: RecursiveServeParams, options?: CallOptions): Promise<ServedTaskType>
   }
   reputation: {
@@ -960,7 +960,7 @@ export interface RecursiveCompleteParams {
 export interface RecursiveFailParams {
   /** The task ID from the recursive.task notification. */
   taskId: string
-  /** The reason for the failure. */
+  /** The reason for the failure. The task's caller receives this text. */
   error: string
 }
 
@@ -1016,6 +1016,12 @@ export interface RecursiveRunParams {
   share?: boolean | null | undefined
   /** The idempotency key. A retry with the same key returns the same task, which is not executed or paid again. */
   idempotencyKey?: string | null | undefined
+  /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, circle members and trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID always uses that tool. */
+  audience?: string | null | undefined
+  /** The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded. */
+  reward?: number | null | undefined
+  /** The absolute path of the caller's working directory, which selects the circle that receives the recorded run. */
+  folder?: string | null | undefined
 }
 
 /** The parameters of recursive.serve. */
@@ -1030,6 +1036,8 @@ export interface RecursiveServeParams {
   currency?: string | null | undefined
   /** The maximum number of tasks that you work on concurrently. Default: 1. */
   atOnce?: number | null | undefined
+  /** The peers that can discover the worker and send tasks: "private", a circle's name or "public". If omitted, a new task type is public, and an existing one keeps its audience. */
+  audience?: string | null | undefined
 }
 
 /** The parameters of reputation.explain. */
@@ -2412,6 +2420,8 @@ export interface ServedTaskType {
   taskType: string
   /** The ID of the tool that other peers call to reach the worker. */
   toolId: string
+  /** The peers that can send tasks: "private", a circle's name or "public". */
+  audience: string
 }
 
 /** A session, which groups an agent's operations under one budget. */
@@ -2612,6 +2622,10 @@ export interface TaskResult {
   endedAt: string | null
   /** The status and result of each step. */
   steps: TaskStepResult[]
+  /** The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded. */
+  sharedWith: string | null
+  /** Whether the recorded run includes the workers' results. */
+  sharedResults: boolean
 }
 
 /** The status and result of one step of a task. */

@@ -996,7 +996,7 @@ class RecursiveMethods(ServeMixin, Methods):
         """Reports that a task assigned to you has failed. The payment for the task is refunded.
 
         task_id: The task ID from the recursive.task notification.
-        error: The reason for the failure.
+        error: The reason for the failure. The task's caller receives this text.
         """
         params = {"taskId": task_id, "error": error}
         return await self._caller.call("recursive.fail", params, api.NotedTask)
@@ -1056,6 +1056,9 @@ class RecursiveMethods(ServeMixin, Methods):
         wait: Optional[bool] = None,
         share: Optional[bool] = None,
         idempotency_key: Optional[str] = None,
+        audience: Optional[str] = None,
+        reward: Optional[float] = None,
+        folder: Optional[str] = None,
     ) -> api.TaskResult:
         """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task
         ends, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The
@@ -1074,6 +1077,11 @@ class RecursiveMethods(ServeMixin, Methods):
         share: Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default:
             True.
         idempotency_key: The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.
+        audience: The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults
+            to this peer, circle members and trusted peers. "public" also reveals the task type, but does not publish the run. A step
+            that names a tool by ID always uses that tool.
+        reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.
+        folder: The absolute path of the caller's working directory, which selects the circle that receives the recorded run.
         """
         params = {
             "task": task,
@@ -1085,6 +1093,9 @@ class RecursiveMethods(ServeMixin, Methods):
             "wait": wait,
             "share": share,
             "idempotencyKey": idempotency_key,
+            "audience": audience,
+            "reward": reward,
+            "folder": folder,
         }
         return await self._caller.call("recursive.run", params, api.TaskResult)
 
