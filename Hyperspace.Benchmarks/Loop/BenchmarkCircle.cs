@@ -8,7 +8,7 @@ namespace Hyperspace.Benchmarks.Loop;
 /// <summary>Puts the peers of a benchmark into a circle, and lifts the daily limits that a benchmark would exceed.</summary>
 internal static class BenchmarkCircle
 {
-    /// <summary>Lifts the daily limits for all child processes. Environment variables are used, because an older build would reject an unknown option.</summary>
+    /// <summary>Lifts the daily limits of all child processes through the environment, because an older build would reject an unknown option.</summary>
     public static void LiftDailyLimits()
     {
         foreach (var name in (string[])["HYPERSPACE_DAILY_LIMIT", "HYPERSPACE_STRANGER_CREDIT", "HYPERSPACE_STRANGER_CALLS"])
