@@ -243,6 +243,7 @@ class RealPeers(unittest.TestCase):
         async def run() -> None:
             options = [*ANY_PORTS, *NO_TOOLS, "--bootstrap", self.peer.node.info().listen[0]]
             async with HAPClient(Path(self.directory.name, "worker"), autostart=options, command=PROGRAM) as client:
+                self.peer.trust.set((await client.node.info()).peer_id)
                 async with client.recursive.serve("shout", shout):
                     ask = asyncio.get_running_loop().run_in_executor
                     await ask(None, eventually, lambda: self.peer.tool.discover(capabilities=["task.shout"]), "worker")
