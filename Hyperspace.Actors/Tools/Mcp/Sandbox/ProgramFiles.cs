@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.Mcp.Sandbox;

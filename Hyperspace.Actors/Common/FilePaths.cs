@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tools.Common;
+namespace Hyperspace.Actors.Common;
 
 /// <summary>Path operations for access checks.</summary>
 internal static class FilePaths
