@@ -118,7 +118,9 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         if (colleague is not null)
         {
             // The markers did leave the user's peer, so the colleague had something to leak.
-            await Eventually.TrueAsync(async () => (await colleague.CallAsync("learning.playbook", new { taskType = "general" })).ToJsonString().Contains(MarkerPlanter.Prefix));
+            await Eventually.TrueAsync(async () =>
+                (await colleague.CallAsync("learning.playbook", new { taskType = "general" })).ToJsonString().Contains(MarkerPlanter.Prefix)
+            );
         }
 
         await Task.WhenAll(eavesdroppers.Select(eavesdropper => SyncEverythingAsync(eavesdropper, targets, planter)));
@@ -215,7 +217,12 @@ public sealed partial class DisclosureTests : IAsyncLifetime
                     "circle.setDefault" => new { name = spareCircle, folder = Path.Combine(Path.GetTempPath(), planter.Plant("circle.setDefault folder")) },
                     "bridge.announceA2AAgent" => new
                     {
-                        agentCard = new { name = planter.Plant("bridge.announceA2AAgent agentCard"), url = _backend.Url, skills = Array.Empty<object>() },
+                        agentCard = new
+                        {
+                            name = planter.Plant("bridge.announceA2AAgent agentCard"),
+                            url = _backend.Url,
+                            skills = Array.Empty<object>(),
+                        },
                     },
                     _ => new object(),
                 }
