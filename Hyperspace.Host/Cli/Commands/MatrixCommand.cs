@@ -50,7 +50,7 @@ internal static class MatrixCommand
         vote.AcceptOnlyFromAmong("up", "down");
         var audience = new Option<string?>("--audience")
         {
-            Description = "Share the query with this audience: private, public or a circle's name (default: the default circle).",
+            Description = "Share the query with this audience: private, public or a circle's name (default: see 'circle use').",
         };
         var command = new Command("feedback", "Vote on a search result.") { id, query, vote, audience };
         return command.WithApiCall(

@@ -17,6 +17,7 @@ internal static partial class CliErrorTranslator
         {
             ["bridge.registerMCPServer"] = "tools import",
             ["circle.create"] = "circle create",
+            ["circle.join"] = "circle join",
             ["circle.leave"] = "circle leave",
             ["circle.list"] = "circle list",
             ["circle.members"] = "circle members",
@@ -28,6 +29,7 @@ internal static partial class CliErrorTranslator
             ["memory.recall"] = "memory recall",
             ["memory.store"] = "memory store",
             ["micropayments.channel.list"] = "channel list",
+            ["node.diagnose"] = "doctor",
             ["node.info"] = "status",
             ["node.peers"] = "peers",
             ["recursive.get"] = "task get",
