@@ -119,7 +119,8 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
             { WallMs: > MaxWallMs } when now is null => "the envelope's timestamp is out of range",
             _ when Audience.FromWire(envelope.Audience) is null => "the envelope's audience is invalid",
             _ when envelope.WallMs > nowMs + (ulong)MaxClockSkew.TotalMilliseconds => "the envelope's timestamp is in the future",
-            _ when envelope.ExpiresMs != 0 && envelope.ExpiresMs < nowMs => "the envelope has expired",
+            // A record that expires before its own timestamp would be accepted now, but could not be reopened from a journal.
+            _ when envelope.ExpiresMs != 0 && envelope.ExpiresMs < Math.Max(nowMs, envelope.WallMs) => "the envelope has expired",
             _ when !author.Verify(signed, envelope.Signature.Span) => "the signature does not match the author",
             _ => "",
         };

@@ -93,6 +93,17 @@ public sealed class CircleRecordStoreTests
         Assert.Equal("the signature does not match the author", reason);
     }
 
+    [Fact]
+    public void Record_that_expires_before_its_timestamp_is_rejected()
+    {
+        var record = SignedEnvelope.Seal(Ada, "test", new byte[8], new HybridTime(240_000, 0), TimeSpan.FromMinutes(1), Audience.ForCircle(Circle));
+        var backdated = Envelope.Parser.ParseFrom(record.Bytes.Span);
+        backdated.ExpiresMs = 120_000;
+
+        Assert.Null(SignedEnvelope.OpenAnyAudience(backdated.ToByteArray(), DateTimeOffset.UnixEpoch, out var reason));
+        Assert.Equal("the envelope has expired", reason);
+    }
+
     private static IReadOnlyList<SignedEnvelope> ReadAll(CircleRecordStore store) => store.Read(["test"], 0, 1000).Records;
 
     private static SignedEnvelope Seal(KeyPair author, int time, string slot = "") =>
