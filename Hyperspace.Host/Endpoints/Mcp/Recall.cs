@@ -59,7 +59,12 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         );
         var context = await run.Api.CallAsync(request, cancellationToken);
         run.Context = (taskType, context.ContextId);
-        return TextResult(Describe(taskType, context, [.. taskTypes.Select(k => k.TaskType).Where(t => t != taskType)]));
+        var text = Describe(taskType, context, [.. taskTypes.Select(k => k.TaskType).Where(t => t != taskType)]);
+        return TextResult(
+            args.IncludePublic && context.PublicLessons == 0
+                ? $"{text}\nNo lessons from strangers are known. The peer receives them only after the user runs 'hyperspace follow {taskType}'."
+                : text
+        );
     }
 
     private static string Describe(string taskType, RunContext context, IReadOnlyList<string> otherTaskTypes)

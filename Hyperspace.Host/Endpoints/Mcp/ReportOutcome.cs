@@ -20,7 +20,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 
     private static readonly Tool Definition = Define(
         "report_outcome",
-        "Call after a task so that later runs learn from its outcome and tool calls. Returns what was shared, and with whom.",
+        "Call after a task so that later runs learn from it. Shares text with the user's circle, and numbers with the public.",
         """
         {"type":"object","properties":{
         "task_type":{"type":"string","description":"E.g. web-research. Required."},
