@@ -25,6 +25,9 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
     /// <summary>Whether the author wrote the lesson, as opposed to only rating or retracting it.</summary>
     public bool IsProposal => !IsRetraction && !Count.IsVote;
 
+    /// <summary>Whether the record comes from a version that signed votes and lessons alike.</summary>
+    public bool IsLegacy { get; init; }
+
     /// <summary>Returns the key of a record. An author has separate counters for each audience, so that no audience learns about another.</summary>
     public static string GetKey(string bulletId, Audience audience) => bulletId + audience.Value;
 

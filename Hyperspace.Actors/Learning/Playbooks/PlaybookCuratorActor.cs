@@ -279,7 +279,8 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
 
         if (_cachedPlaybook is not { } cached || cached.State != _state)
         {
-            _cachedPlaybook = cached = (_state, _state.BuildPlaybook(AuthorWeights.Uniform(_state.Playbook.Self), _state.Playbook.Select(Access.IsTrusted)));
+            var records = LegacyVotes.SelectTrusted(_state.Playbook, Access.IsTrusted, _runs ?? []);
+            _cachedPlaybook = cached = (_state, _state.BuildPlaybook(AuthorWeights.Uniform(_state.Playbook.Self), records));
         }
 
         return cached.Playbook;
@@ -315,6 +316,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             audience.CircleId is null ? ""
             : delta.Bullets.Count > 0 ? "lesson/" + PlaybookRules.GetBulletId(delta.TaskType, delta.Bullets[0])
             : "pruned/" + delta.Tombstones[0].BulletId;
+        delta.MarksVotes = true;
         var (keys, time) = (_services.Trajectories.Identity.Keys, _services.Trajectories.Clock.Next());
         return SignedEnvelope.Seal(keys, EnvelopeTypes.PlaybookDelta, delta.ToByteArray(), time, audience: audience, slot: slot);
     }

@@ -42,7 +42,12 @@ internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IR
         return refusal is not null
             ? null
             : new PlaybookRecords(
-                [.. delta.Bullets.Select(bullet => new InsightRecord(PlaybookRules.GetBulletId(taskType, bullet), author, bullet, envelope))],
+                [
+                    .. delta.Bullets.Select(bullet => new InsightRecord(PlaybookRules.GetBulletId(taskType, bullet), author, bullet, envelope)
+                    {
+                        IsLegacy = !delta.MarksVotes,
+                    }),
+                ],
                 [.. delta.Tombstones.Select(tombstone => new TombstoneRecord(tombstone, envelope))]
             );
     }

@@ -217,7 +217,9 @@ internal sealed class PlaybookState
             }
             else if (existing is not null)
             {
-                var isVote = count.IsVote && existing.IsVote;
+                // The playbook also recognizes legacy votes, which must not be signed again as lessons.
+                var key = InsightRecord.GetKey(id, audience ?? Audience.Public);
+                var isVote = count.IsVote && !current.Records.Any(record => record.Author == Self && record.Key == key && record.IsProposal);
                 count = existing.Clone();
                 count.IsVote = isVote;
             }
