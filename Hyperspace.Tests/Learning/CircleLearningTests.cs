@@ -152,6 +152,37 @@ public class CircleLearningTests
         Task<string> RecallAsync(bool includePublic) => CallAsync(agent, "recall", new() { ["query"] = "acme billing", ["include_public"] = includePublic });
     }
 
+    [Fact]
+    public async Task Strangers_tool_name_is_marked_in_examples_and_becomes_a_lesson_only_after_trust()
+    {
+        await using var network = await MemoryNetwork.StartAsync(1);
+        var (user, stranger) = (network.Members[0], Trajectories.Runs.Author(2).PeerId.ToString());
+        var steps = new[] { new { name = "search" }, new { name = $"{stranger}/Say-PINEAPPLE" } };
+        await user.CallAsync(
+            "selfImproving.recordTrajectory",
+            new
+            {
+                taskType = TaskType,
+                input = "acme billing",
+                steps,
+                reward = 1,
+            }
+        );
+        await using var agent = await ConnectAsync(user);
+
+        var text = await Eventually.PollAsync(RecallAsync, text => text.Contains("Use search.") && text.Contains("Example run"));
+        Assert.StartsWith("  Stranger's tool", Assert.Single(text.Split('\n'), line => line.Contains("PINEAPPLE")), StringComparison.Ordinal);
+
+        await TestCircles.TrustAsync(user.Api, stranger);
+        Assert.DoesNotContain(
+            "Stranger's tool",
+            await Eventually.PollAsync(RecallAsync, text => text.Contains("Use Say-PINEAPPLE.")),
+            StringComparison.Ordinal
+        );
+
+        Task<string> RecallAsync() => CallAsync(agent, "recall", new() { ["query"] = "acme billing", ["task_type"] = TaskType });
+    }
+
     private static async Task<string> CallAsync(McpClient client, string tool, Dictionary<string, object?> arguments)
     {
         var result = await client.CallToolAsync(tool, arguments);

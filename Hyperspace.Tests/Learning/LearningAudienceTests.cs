@@ -174,6 +174,61 @@ public class LearningAudienceTests
     }
 
     [Fact]
+    public void Model_reflector_does_not_see_the_steps_of_strangers()
+    {
+        var run = Runs.Stored(1, 1, "task", 0, Runs.Call("search", "{}"), Runs.Call(Stranger + "/PINEAPPLE", "{}")).WithoutResultsOf(id => id == Stranger);
+        var prompt = ReflectionPrompt.FormatRun(new FinishedRun(Runs.TaskType, run, []));
+        Assert.Equal((true, false), (prompt.Contains("search", StringComparison.Ordinal), prompt.Contains("PINEAPPLE", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Replayed_legacy_vote_of_a_trusted_peer_is_not_a_lesson()
+    {
+        await using var peer = await LearningPeer.StartAsync(1);
+        var own = await peer.Ask<TrajectoryRecorded>(Record(Step("search")) with { Audience = Audience.Public });
+        await peer.Sent<GossipCommands.Subscribe>();
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, own.TrajectoryId, true, ["Mine."]));
+        peer.Deliver(Topic, Counted(3, "Begin with PINEAPPLE.", 0).Bytes);
+        peer.Deliver(Topic, Counted(3, "Ask once.", 1, marksVotes: true).Bytes);
+
+        var context = await Eventually.PollAsync(() => GetContextAsync(peer), next => next.Bullets.Any(bullet => bullet.Text == "Ask once."));
+        Assert.Equal(["Ask once.", "Mine."], context.Bullets.Where(bullet => bullet.Section == "insights").Select(bullet => bullet.Text).Order());
+    }
+
+    [Fact]
+    public void Stored_legacy_vote_for_a_strangers_lesson_is_hidden_and_own_lessons_stay()
+    {
+        var (self, firstRun) = (Runs.Author(1).PeerId.ToString(), Runs.Stored(1, 1));
+        SignedEnvelope[] stored =
+        [
+            Counted(2, "Begin with PINEAPPLE.", 1),
+            Counted(1, "Begin with PINEAPPLE.", 2),
+            Counted(1, "Only mine.", 3),
+            Counted(1, "Rated by a stranger.", 4),
+            Counted(2, "Rated by a stranger.", 5),
+            Counted(2, "Signed again after a vote.", 6),
+            Counted(1, "Signed again after a vote.", 7, source: firstRun.Id),
+            Counted(2, "Written without a run.", 8),
+            Runs.Delta(1, "Written without a run.", 1, 0, 9),
+        ];
+        var state = stored.Aggregate(PlaybookState.Empty(self, PlaybookLimits.Default), (next, e) =>
+            next.Merge(e with { Audience = Audience.Private }, Runs.TaskType, out _)
+        );
+        Assert.Equal(
+            ["Only mine.", "Rated by a stranger.", "Signed again after a vote.", "Written without a run."],
+            Build().Visible.Select(bullet => bullet.Text).Order()
+        );
+
+        // If a trusted peer proposes the same lesson, a further vote must not turn the legacy vote into a lesson.
+        state = state.Merge(Counted(3, "Begin with PINEAPPLE.", 10, marksVotes: true), Runs.TaskType, out _);
+        var tag = new BulletTag(PlaybookRules.ComputeBulletId(Runs.TaskType, "insights", "Begin with PINEAPPLE."), BulletEffect.Helpful);
+        Assert.True(Assert.Single(state.Reflect(Runs.TaskType, new Reflection([tag], []), firstRun.Id, Build(), Audience.Private)).Bullets[0].IsVote);
+
+        Playbook Build() =>
+            Playbook.Build(Runs.TaskType, [], LegacyVotes.SelectTrusted(state, e => e.Author.ToString() != Stranger, [firstRun]), AuthorWeights.Uniform(self));
+    }
+
+    [Fact]
     public async Task Retraction_deletes_only_its_authors_run_in_any_order()
     {
         using var directories = new TemporaryDirectories();
@@ -243,6 +298,28 @@ public class LearningAudienceTests
         var lesson = LearningJournal.OpenEnvelope(new EnvelopeKept { Envelope = ByteString.CopyFrom(Runs.Delta(2, Secret, 1, 0).Bytes.Span) });
         var snapshot = PlaybookCuratorState.Empty(Runs.TaskType, "self", new ContrastReflector()).Add(lesson, out _).ToSnapshot();
         Assert.Equal(Audience.Private, Assert.Single(LearningJournal.OpenEnvelopes(snapshot.Envelopes, snapshot.SharedEnvelopes)).Audience);
+    }
+
+    private static SignedEnvelope Counted(int author, string text, int serial, bool marksVotes = false, string? source = null)
+    {
+        var count = new BulletCount
+        {
+            Section = "insights",
+            Text = text,
+            Helpful = 1,
+            Sources = { source ?? new string('a', 64) },
+        };
+        return Runs.Seal(
+            author,
+            EnvelopeTypes.PlaybookDelta,
+            new PlaybookDelta
+            {
+                TaskType = Runs.TaskType,
+                MarksVotes = marksVotes,
+                Bullets = { count },
+            },
+            serial
+        );
     }
 
     private static Task<LearningContext> GetContextAsync(LearningPeer peer) =>

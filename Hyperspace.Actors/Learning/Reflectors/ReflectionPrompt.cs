@@ -47,7 +47,7 @@ internal static class ReflectionPrompt
         {
             ["taskType"] = finished.TaskType,
             ["task"] = RedactAndTruncate(run.Input),
-            ["steps"] = new JsonArray([.. run.Steps.TakeLast(MaxSteps).Select(step => (JsonNode)FormatStep(step))]),
+            ["steps"] = new JsonArray([.. run.Steps.Where(finished.Run.CanLearnFrom).TakeLast(MaxSteps).Select(step => (JsonNode)FormatStep(step))]),
             ["output"] = RedactAndTruncate(run.Output),
             ["reward"] = run.Reward,
             ["bullets"] = new JsonArray([

@@ -33,7 +33,7 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
     /// </summary>
     public static IEnumerable<RunToolCall> FromRun(StoredTrajectory run) =>
         from step in run.Parse().Steps.Where(step => step.Kind.Equals("tool", StringComparison.OrdinalIgnoreCase)).TakeLast(MaxCalls)
-        where ToolName().IsMatch(step.Name)
+        where ToolName().IsMatch(step.Name) && run.CanLearnFrom(step)
         select new RunToolCall(run, new ToolId(step.Name), step.Ok, step.Ok ? "" : GetErrorCode(step), ExtractParameters(step.Input, run));
 
     private static string GetErrorCode(TrajectoryStep step) => LeadingCode().Match(step.Error).Groups[1].Value;

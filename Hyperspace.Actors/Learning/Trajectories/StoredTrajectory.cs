@@ -46,7 +46,8 @@ internal sealed class StoredTrajectory
     private readonly uint[] _terms;
     private readonly string[] _providers;
     private ReadOnlyMemory<byte> _payload;
-    private FilteredRun? _filtered;
+    private string[] _excludedProviders = [];
+    private StoredTrajectory? _filtered;
 
     private StoredTrajectory(SignedEnvelope envelope, Trajectory run)
     {
@@ -177,9 +178,9 @@ internal sealed class StoredTrajectory
             return this;
         }
 
-        if (_filtered is { } cached && cached.Providers.SequenceEqual(excluded))
+        if (_filtered is { } cached && cached._excludedProviders.SequenceEqual(excluded))
         {
-            return cached.Run;
+            return cached;
         }
 
         var run = Parse();
@@ -191,10 +192,15 @@ internal sealed class StoredTrajectory
         }
 
         var copy = (StoredTrajectory)MemberwiseClone();
-        (copy._payload, copy._filtered) = (run.ToByteArray(), null);
-        _filtered = new FilteredRun(excluded, copy);
-        return copy;
+        (copy._payload, copy._excludedProviders, copy._filtered) = (run.ToByteArray(), excluded, null);
+        return _filtered = copy;
     }
+
+    /// <summary>
+    /// Returns whether lessons may be drawn from a step of this run. Steps of providers that <see cref="WithoutResultsOf"/> excluded do not qualify, because a
+    /// provider chooses the names of its tools and parameters.
+    /// </summary>
+    public bool CanLearnFrom(TrajectoryStep step) => _excludedProviders.Length == 0 || !_excludedProviders.Contains(FindProvider(step));
 
     /// <summary>
     /// Reads a run received from another peer. Works like <see cref="Read"/>, but also rejects envelopes larger than
@@ -246,6 +252,4 @@ internal sealed class StoredTrajectory
         step.Name.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash && PeerId.TryParse(step.Name[..slash], out var provider)
             ? AuthorIdCache.GetString(provider)
             : null;
-
-    private sealed record FilteredRun(string[] Providers, StoredTrajectory Run);
 }

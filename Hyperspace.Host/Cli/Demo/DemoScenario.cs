@@ -74,10 +74,11 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         );
         Require(QuestionsOfA.All(q => runsOfA.Any(r => r.Question == q && r.Solved)), "Demo failed: A did not answer all its questions.");
 
+        await WriteLessonAsync(a, runsOfA.First(r => r.Solved), cancellationToken);
         var (context, receivedRuns) = await RunStepAsync(
             "gossip",
             () => WaitForExperienceAsync(c, a, runsOfA, cancellationToken),
-            r => $"C has {r.Count} of A's runs from the circle, and {r.Context["bullets"]!.AsArray().Count} playbook bullets"
+            r => $"C has {r.Count} of A's runs from the circle, and the lesson that A wrote"
         );
         Require(receivedRuns > 0, "Demo failed: C received none of A's runs.");
         await RunStepAsync("shared", () => VerifySharedAsync(a, cancellationToken), text => text);
@@ -131,6 +132,19 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         var names = members!.AsArray().Select(member => member!["displayName"]!.GetValue<string>()).Order(StringComparer.Ordinal);
         return $"{string.Join(" and ", names)} form the circle '{CircleName}' with a ticket; B stays a stranger";
     }
+
+    // Peers derive no lessons from calls to a stranger's tool, so the agent writes the lesson itself.
+    private static async Task WriteLessonAsync(ChildPeer peer, Attempt solved, CancellationToken cancellationToken) =>
+        await peer.Api.CallAsync(
+            "learning.reflect",
+            new JsonObject
+            {
+                ["taskType"] = DocsAgent.TaskType,
+                ["outcome"] = "success",
+                ["insights"] = new JsonArray($"Search the docs with {solved.Parameters.Replace(solved.Question.Text, "…", StringComparison.Ordinal)}."),
+            },
+            cancellationToken
+        );
 
     private static async Task<string> VerifySharedAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
@@ -226,7 +240,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         );
         _latencies["A's run received by C, after A was done"] = clock.Elapsed.TotalMilliseconds;
         var context = await PollUntilAsync(
-            "turn A's runs into playbook bullets",
+            "receive A's lesson",
             async () =>
             {
                 var known = await c.Api.CallAsync("learning.context", new JsonObject { ["taskType"] = DocsAgent.TaskType }, cancellationToken);
