@@ -39,6 +39,14 @@ public interface IPeerDirectory
     /// <summary>Returns the default audience for text: a circle, or private if there is none. The result is never public.</summary>
     /// <param name="folder">The absolute path of the agent's working directory, or null for the peer-wide default.</param>
     Audience GetDefaultAudience(string? folder = null);
+
+    /// <summary>
+    /// Returns whether a peer may receive a task that has no audience: this peer, a member of the folder's default circle or an individually trusted peer. In a
+    /// folder that is set to private, only this peer qualifies.
+    /// </summary>
+    /// <param name="peerId">The worker's peer ID.</param>
+    /// <param name="folder">The absolute path of the agent's working directory, or null for the peer-wide default.</param>
+    bool IsDefaultWorker(string peerId, string? folder);
 }
 
 /// <summary>Access checks that are based on an <see cref="IPeerDirectory"/>.</summary>

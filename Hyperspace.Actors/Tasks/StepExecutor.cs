@@ -49,7 +49,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
                 : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error?.ToErrorText() ?? "The tool is unreachable.");
         }
 
-        var found = await workers.FindAsync(step, input, GetCostLimit(state, step), declined, state.Begun.Request.Audience).ConfigureAwait(false);
+        var found = await workers.FindAsync(step, input, GetCostLimit(state, step), declined, state.Begun.Request).ConfigureAwait(false);
         if (found.IsRefused)
         {
             return found.Refusal;
@@ -107,6 +107,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             IsShared = state.Begun.Request.IsShared,
             Audience = state.Begun.Request.Audience,
+            Sharing = TaskSharing.Default with { Folder = state.Begun.Request.Sharing.Folder },
             Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
             Traceparent = state.Begun.Request.Traceparent,
         };

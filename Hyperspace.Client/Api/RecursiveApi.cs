@@ -20,11 +20,11 @@ namespace Hyperspace.Client.Api;
 /// <param name="Share">Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>
 /// <param name="Audience">
-/// The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, circle members and
+/// The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and
 /// trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID always uses that tool.
 /// </param>
 /// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.</param>
-/// <param name="Folder">The absolute path of the caller's working directory, which selects the circle that receives the recorded run.</param>
+/// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
 [Method("recursive.run")]
 public sealed record RecursiveRun(
     [MaxLength(262_144)] JsonElement Task,

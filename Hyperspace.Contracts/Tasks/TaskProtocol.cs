@@ -55,7 +55,7 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>Whether to record the run as a trajectory that other peers can learn from. Requires a task type.</summary>
     public bool IsShared { get; init; } = true;
 
-    /// <summary>The peers whose workers may be selected, or null for this peer, circle members and trusted peers. Tools named by ID are exempt.</summary>
+    /// <summary>The peers whose workers may be selected, or null for this peer, the default circle and trusted peers. Tools named by ID are exempt.</summary>
     public Audience? Audience { get; init; }
 
     /// <summary>The terms for recording the run, if <see cref="IsShared"/> is true.</summary>

@@ -23,6 +23,9 @@ internal sealed class FakePeerDirectory(string self = "", PeerRelation others = 
 
     public Audience GetDefaultAudience(string? folder = null) => Circles.Count > 0 ? Circles[0].Audience : Audience.Private;
 
+    public bool IsDefaultWorker(string peerId, string? folder) =>
+        GetRelation(peerId) == PeerRelation.Trusted || this.IsInAudience(peerId, GetDefaultAudience(folder));
+
     public void Set(string peerId, PeerRelation relation)
     {
         _relations[peerId] = relation;

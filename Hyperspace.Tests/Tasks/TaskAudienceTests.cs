@@ -81,6 +81,46 @@ public sealed class TaskAudienceTests(TaskAudienceTests.Peers peers) : IClassFix
     }
 
     [Fact]
+    public async Task Task_without_an_audience_stays_within_the_default_of_its_folder()
+    {
+        await using var network = await MemoryNetwork.StartAsync(2);
+        var (caller, member) = (network.Members[0], network.Members[1]);
+        var (work, secret) = (Path.Combine(Path.GetTempPath(), "work"), Path.Combine(Path.GetTempPath(), "secret"));
+        await caller.CallAsync("circle.create", new { name = "work" });
+        await caller.CallAsync("circle.setDefault", new { name = TestCircles.Name });
+        await caller.CallAsync("circle.setDefault", new { name = "work", folder = work });
+        await caller.CallAsync("circle.setDefault", new { name = "private", folder = secret });
+        await using var worker = await ServeAsync(member, "scoped");
+        var tool = await FindAsync(caller, "scoped");
+        var byType = new { id = "a", taskType = "scoped" };
+
+        Assert.Contains("outside the default audience, 'work'", await GetErrorAsync(work, byType), StringComparison.Ordinal);
+        Assert.NotNull(await GetErrorAsync(work, new { id = "outer", plan = new { steps = new[] { byType } } }));
+        Assert.Empty(worker.Tasks);
+        Assert.Null(await GetErrorAsync(null, byType));
+        Assert.Null(await GetErrorAsync(secret, new { id = "a", tool }));
+
+        await TestCircles.TrustAsync(caller.Api, tool.Split('/')[0]);
+        Assert.Null(await GetErrorAsync(work, byType));
+        Assert.Contains("outside the default audience, 'private'", await GetErrorAsync(secret, byType), StringComparison.Ordinal);
+        Assert.Equal(3, worker.Tasks.Count);
+
+        async Task<string?> GetErrorAsync(string? folder, object step) =>
+            (string?)
+                (
+                    await caller.CallAsync(
+                        "recursive.run",
+                        new
+                        {
+                            task = "x",
+                            folder,
+                            plan = new { steps = new[] { step } },
+                        }
+                    )
+                )!["error"];
+    }
+
+    [Fact]
     public async Task Circle_worker_serves_members_and_rejects_strangers()
     {
         await using var member = await ServeAsync(Member, "inside");

@@ -36,7 +36,21 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     public string? GetDisplayName(string peerId) => peerId == self ? displayName : _current.Names.GetValueOrDefault(peerId);
 
     /// <inheritdoc/>
-    public Audience GetDefaultAudience(string? folder = null)
+    public Audience GetDefaultAudience(string? folder = null) => FindFolderSetting(folder) ?? _current.Defaults.GetValueOrDefault("", Audience.Private);
+
+    /// <inheritdoc/>
+    public bool IsDefaultWorker(string peerId, string? folder) =>
+        this.IsInAudience(peerId, GetDefaultAudience(folder))
+        || (_current.Copy.Circles.Trusted.Contains(peerId) && FindFolderSetting(folder) is not { IsPrivate: true });
+
+    /// <summary>Replaces the content. Calls must not overlap.</summary>
+    public void Update(DirectoryCopy copy)
+    {
+        _current = new Snapshot(copy, _current.Version + 1);
+        Changed?.Invoke();
+    }
+
+    private Audience? FindFolderSetting(string? folder)
     {
         var defaults = _current.Defaults;
         var path = folder is null || defaults.Keys.All(key => key.Length == 0) ? null : ProjectFolders.Normalize(folder);
@@ -48,14 +62,7 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
             }
         }
 
-        return defaults.GetValueOrDefault("", Audience.Private);
-    }
-
-    /// <summary>Replaces the content. Calls must not overlap.</summary>
-    public void Update(DirectoryCopy copy)
-    {
-        _current = new Snapshot(copy, _current.Version + 1);
-        Changed?.Invoke();
+        return null;
     }
 
     private sealed class Snapshot

@@ -47,10 +47,10 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
     /// <param name="input">The step's input as JSON text.</param>
     /// <param name="limit">The maximum price.</param>
     /// <param name="declined">The workers that recently declined the step.</param>
-    /// <param name="audience">The peers that may receive the step, or null for all trusted peers.</param>
-    public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined, Audience? audience)
+    /// <param name="request">The task, whose audience or folder determines the peers that may receive the step.</param>
+    public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined, TaskRequest request)
     {
-        var (work, isTool) = (step.Step.Work, step.Step.Kind == StepKind.Tool);
+        var (work, isTool, audience) = (step.Step.Work, step.Step.Kind == StepKind.Tool, request.Audience);
         string[] tags =
             isTool ? []
             : work.Length > 0 ? [GetToolName(work)]
@@ -92,6 +92,16 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             free = [.. affordable.Where(t => !declined.Contains(t.Id))];
         }
 
+        if (capable.Count == 0 && audience is null && matching.Exists(t => services.Directory.IsTrusted(t.PeerId)))
+        {
+            return new Refusal(
+                ErrorCodes.NotFound,
+                $"The workers for {DescribeTarget(step)} are outside the default audience, "
+                    + $"'{services.Directory.GetAudienceName(services.Directory.GetDefaultAudience(request.Sharing.Folder))}'. "
+                    + "Nothing was sent or paid for this step. Name a worker by its full ID, or set 'audience' in recursive.run."
+            );
+        }
+
         if (free.Count == 0)
         {
             var strangers = audience is null ? matching.Count(t => services.Directory.GetRelation(t.PeerId) == PeerRelation.Stranger) : 0;
@@ -114,7 +124,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
         return WorkerRanking.Rank(free, known.Value?.Records ?? new Dictionary<ToolId, WorkerStats>())[0];
 
         bool IsAllowed(DiscoveredTool tool) =>
-            audience is null ? services.Directory.IsTrusted(tool.PeerId) : services.Directory.IsInAudience(tool.PeerId, audience);
+            audience is null ? services.Directory.IsDefaultWorker(tool.PeerId, request.Sharing.Folder) : services.Directory.IsInAudience(tool.PeerId, audience);
 
         bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
 
