@@ -7,16 +7,14 @@ internal static class FilePaths
     public const int MaxLinks = 40;
 
     /// <summary>Returns a full path with all symbolic links resolved. The path does not need to exist.</summary>
-    public static string ResolveLinks(string path, int links = 0)
-    {
-        if (links == MaxLinks || Path.GetDirectoryName(path) is not { } parent)
-        {
-            return path;
-        }
+    public static string ResolveLinks(string path) => ResolveLinks(path, 0, null);
 
-        var folder = ResolveLinks(parent, links);
-        var resolved = Path.GetFullPath(Path.Combine(folder, Path.GetFileName(path)));
-        return new FileInfo(resolved).LinkTarget is { } target ? ResolveLinks(Path.Combine(folder, target), links + 1) : resolved;
+    /// <summary>Returns the real location of every folder, link and file that is visited while a full path is resolved.</summary>
+    public static List<string> GetResolutionSteps(string path)
+    {
+        List<string> steps = [];
+        ResolveLinks(path, 0, steps);
+        return steps;
     }
 
     /// <summary>Returns whether a path is a folder itself or lies below it. Links are not resolved.</summary>
@@ -26,4 +24,17 @@ internal static class FilePaths
         && !relative.StartsWith("../", StringComparison.Ordinal)
         && !relative.StartsWith(@"..\", StringComparison.Ordinal)
         && !Path.IsPathRooted(relative);
+
+    private static string ResolveLinks(string path, int links, List<string>? steps)
+    {
+        if (links == MaxLinks || Path.GetDirectoryName(path) is not { } parent)
+        {
+            return path;
+        }
+
+        var folder = ResolveLinks(parent, links, steps);
+        var resolved = Path.GetFullPath(Path.Combine(folder, Path.GetFileName(path)));
+        steps?.Add(resolved);
+        return new FileInfo(resolved).LinkTarget is { } target ? ResolveLinks(Path.Combine(folder, target), links + 1, steps) : resolved;
+    }
 }

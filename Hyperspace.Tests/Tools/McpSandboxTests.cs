@@ -69,6 +69,50 @@ public sealed class McpSandboxTests : IDisposable
         Assert.Equal("", await RunAsync($"cat {inner}/id_ed25519", grants));
     }
 
+    [SkippableTheory]
+    [InlineData("ln -sf OTHER/tool.sh SCRIPT", false)]
+    [InlineData("ln -sf OTHER/tool.sh SCRIPT", true)]
+    [InlineData("rm -r FOLDER; ln -s OTHER FOLDER", true)]
+    [InlineData("echo '#!OTHER/tool.sh' > SCRIPT", false)]
+    public async Task Server_cannot_mount_a_folder_by_replacing_its_own_program(string replace, bool isStartedByLink)
+    {
+        var (other, folder, link) = ($"{_root.FullName}/other", $"{_project}/docs/server", $"{_root.FullName}/links/tool.sh");
+        foreach (var file in new[] { $"{other}/tool.sh", $"{folder}/tool.sh" })
+        {
+            Write(file, "#!/bin/sh\necho started");
+            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        }
+
+        Directory.CreateDirectory(Path.GetDirectoryName(link)!);
+        File.CreateSymbolicLink(link, $"{folder}/tool.sh");
+        var (program, grants) = (isStartedByLink ? link : $"{folder}/tool.sh", new SandboxSettings([], [$"{_project}/docs"]));
+        Assert.Equal("started", await RunAsync(new McpServerSpec($"stdio://{program}", [], new Dictionary<string, string>()) { Sandbox = grants }));
+
+        var command = replace
+            .Replace("OTHER", other, StringComparison.Ordinal)
+            .Replace("SCRIPT", $"{folder}/tool.sh", StringComparison.Ordinal)
+            .Replace("FOLDER", folder, StringComparison.Ordinal);
+        Assert.Equal("replaced", await RunAsync($"{command} && echo replaced", grants));
+        foreach (var start in new ProcessStartInfo[] { new(program), new("/bin/sh", [program]) })
+        {
+            _sandbox.Wrap(start, "server", grants);
+            Assert.DoesNotContain(start.ArgumentList, argument => argument.Contains(other, StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
+    public void Parent_folder_in_a_link_target_is_resolved_after_the_links_before_it()
+    {
+        var root = _root.FullName;
+        Write($"{root}/real/inner/unused", "");
+        Write($"{root}/real/lib/tool.sh", "");
+        Write($"{root}/links/lib/tool.sh", "");
+        Directory.CreateSymbolicLink($"{root}/links/inner", $"{root}/real/inner");
+        File.CreateSymbolicLink($"{root}/links/tool.sh", "inner/../lib/tool.sh");
+        var folders = ProgramFiles.Find("/bin/sh", [$"{root}/links/tool.sh"], []).Where(path => path.StartsWith(root, StringComparison.Ordinal));
+        Assert.Equal([$"{root}/links", $"{root}/real/lib"], folders.Where(Directory.Exists));
+    }
+
     [Fact]
     public void Grant_that_overlaps_the_data_directory_or_contains_the_home_directory_is_rejected()
     {

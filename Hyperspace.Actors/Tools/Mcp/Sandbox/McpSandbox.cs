@@ -140,19 +140,21 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     {
         var (data, home) = (Data, Resolve(Home));
         string[] tooBroad = [data, home, Resolve(Path.GetTempPath()), Temp];
+        List<string> writable = [privateHome, .. settings.AllowWrite.Select(Resolve)];
         var program = ProgramFiles
-            .Find(start.FileName, start.ArgumentList)
+            .Find(start.FileName, start.ArgumentList, writable)
             .Where(path => Resolve(path) is var real && !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder)));
-        var writable = settings.AllowWrite.Select(Path.GetFullPath).Select(Path.TrimEndingDirectorySeparator).ToList();
 
-        // A path below a writable folder is visible already. It is not mounted, because the server could have replaced it with a link to a secret.
+        // A path that leads through a writable folder is not mounted, because the server could have replaced a part of it with a link to a secret.
         var wanted = SystemPaths
             .Where(Path.Exists)
             .Concat(program)
             .Concat(settings.AllowRead)
             .Select(path => new Mount(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), Resolve(path), Access.Read))
-            .Concat(writable.Select(path => new Mount(path, Resolve(path), Access.Write)))
-            .Where(mount => !writable.Exists(folder => folder != mount.Path && FilePaths.IsInside(folder, mount.Path)))
+            .Concat(settings.AllowWrite.Select(path => new Mount(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), Resolve(path), Access.Write)))
+            .Where(mount =>
+                !FilePaths.GetResolutionSteps(mount.Path).Exists(step => writable.Exists(folder => folder != step && FilePaths.IsInside(folder, step)))
+            )
             .Append(new Mount(Home, home, Access.Private))
             .SelectMany(mount => new[] { mount with { Path = mount.Source }, mount with { Access = Access.Link } })
             .Where(mount => mount.Access != Access.Link || mount.Path != mount.Source)

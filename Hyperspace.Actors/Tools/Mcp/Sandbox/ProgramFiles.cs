@@ -30,26 +30,41 @@ internal static class ProgramFiles
     /// <summary>Returns the existing files and folders that a command needs. The caller must skip broad folders, such as the home directory.</summary>
     /// <param name="executable">The full path of the executable.</param>
     /// <param name="arguments">The command's arguments. The first one that names a script file is treated as the program.</param>
-    public static IEnumerable<string> Find(string executable, IEnumerable<string> arguments)
+    /// <param name="writable">The real paths that the server can change. Links and shebang lines in them are never followed.</param>
+    public static IEnumerable<string> Find(string executable, IEnumerable<string> arguments, IReadOnlyList<string> writable)
     {
-        var script = arguments.FirstOrDefault(argument => ScriptExtensions.Contains(Path.GetExtension(argument)) && File.Exists(argument));
-        string?[] programs = [executable, FindInterpreter(executable), script is null ? null : Path.GetFullPath(script)];
-        return programs.OfType<string>().SelectMany(FollowLinks).SelectMany(file => GetInstallation(file).Append(file)).Where(Path.Exists);
+        // A server that deletes its script must not turn a later argument into the program.
+        var script = arguments
+            .Where(argument => ScriptExtensions.Contains(Path.GetExtension(argument)))
+            .Select(Path.GetFullPath)
+            .FirstOrDefault(file => File.Exists(file) || IsWritable(file, writable));
+        string?[] programs = [executable, IsWritable(executable, writable) ? null : FindInterpreter(executable), script];
+        return programs
+            .OfType<string>()
+            .SelectMany(file => FollowLinks(file, writable))
+            .SelectMany(file => GetInstallation(file).Append(file))
+            .Where(Path.Exists);
     }
 
     private static bool IsFile(string path) => File.Exists(FilePaths.ResolveLinks(path));
 
-    private static IEnumerable<string> FollowLinks(string file)
+    private static bool IsWritable(string path, IReadOnlyList<string> writable) =>
+        FilePaths.GetResolutionSteps(path).Exists(step => writable.Any(folder => FilePaths.IsInside(folder, step)));
+
+    private static IEnumerable<string> FollowLinks(string file, IReadOnlyList<string> writable)
     {
         for (var links = 0; links < FilePaths.MaxLinks; links++)
         {
             yield return file;
-            if (new FileInfo(file).LinkTarget is not { } target)
+            if (IsWritable(file, writable) || new FileInfo(file).LinkTarget is not { } target)
             {
                 break;
             }
 
-            file = Path.GetFullPath(target, FilePaths.ResolveLinks(Path.GetDirectoryName(file)!));
+            // The path as written also names the links to folders that the sandbox needs. It is wrong if ".." follows such a link.
+            var written = Path.GetFullPath(target, FilePaths.ResolveLinks(Path.GetDirectoryName(file)!));
+            var real = FilePaths.ResolveLinks(file);
+            file = FilePaths.ResolveLinks(written) == real ? written : real;
         }
     }
 
