@@ -16,10 +16,11 @@ internal sealed partial class PayerChannelActor
         var changeMicro = evt switch
         {
             PayerChannelEvents.Resolved => (long)(State.AcceptedMicro + State.InFlightMicro) - (long)(before.AcceptedMicro + before.InFlightMicro),
-            PayerChannelEvents.Refunded refunded => -(long)refunded.AmountMicro,
 
-            // A payee can still claim a voucher that it refused earlier.
-            PayerChannelEvents.Closed closed => Math.Max((long)closed.SettledMicro - (long)before.AcceptedMicro, 0),
+            // A payee can still claim a voucher that it refused or refunded earlier. A batch comes from reconciliation or from a close by the payee.
+            PayerChannelEvents.Refunded or PayerChannelEvents.Closed or PayerChannelEvents.EarlierClosed => State.GetCommittedMicro()
+                - before.GetCommittedMicro(),
+            ChannelBatch => Math.Max(State.GetCommittedMicro() - before.GetCommittedMicro(), 0),
             _ => 0,
         };
         if (changeMicro < 0)

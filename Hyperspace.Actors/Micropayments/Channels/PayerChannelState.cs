@@ -157,6 +157,10 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for the current state of a payer channel.", nameof(evt)),
         };
 
+    /// <summary>Returns the total that is paid or in flight on all channels to this payee, including what the payee claimed when a channel closed.</summary>
+    public long GetCommittedMicro() =>
+        (long)(AcceptedMicro + InFlightMicro) + EarlierChannels.Sum(used => (long)Math.Max(used.AcceptedMicro, used.SettledMicro));
+
     public PayerChannelView ToView() =>
         new(
             ChannelKey,
