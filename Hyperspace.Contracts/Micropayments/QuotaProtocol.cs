@@ -11,6 +11,9 @@ public enum QuotaKind
 
     /// <summary>The number of free calls that all strangers together make to this peer.</summary>
     StrangerCalls,
+
+    /// <summary>The estimated growth of the payments journal that all strangers together cause on credit channels, in bytes.</summary>
+    StrangerJournal,
 }
 
 /// <summary>Commands for the daily quotas. No command changes a limit: limits are set only at startup.</summary>

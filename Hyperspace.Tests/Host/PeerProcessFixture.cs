@@ -33,6 +33,8 @@ public sealed class PeerProcessFixture : IAsyncLifetime
 
     internal IReadOnlyCollection<Hyperspace.Host.Api.JsonRpc.ApiMethod> Methods => _peer.Methods;
 
+    internal IServiceProvider Services => _peer.Services;
+
     public async Task InitializeAsync()
     {
         var options = new PeerOptions { DataDirectory = _directory.FullName, MaxCreditMicro = MaxCreditMicro };

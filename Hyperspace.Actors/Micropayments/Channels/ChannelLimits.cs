@@ -27,6 +27,12 @@ internal static class ChannelLimits
     /// <summary>The lower bound of the limit that <see cref="StrangerDebtDays"/> defines, in micro-units.</summary>
     public const ulong MinStrangerDebtMicro = 10_000_000;
 
+    /// <summary>
+    /// The maximum estimated growth of the payments journal per day that all strangers together cause on credit channels, in bytes. The limit is multiplied by
+    /// the number of whole USDC in the daily credit allowance, if that number is greater than one.
+    /// </summary>
+    public const ulong StrangerJournalBytes = 2_000_000;
+
     /// <summary>The maximum length of a request ID, in characters.</summary>
     public const int MaxRequestIdLength = 128;
 

@@ -153,8 +153,12 @@ internal sealed partial class PayeeChannelActor
                     _ => Currency.Usdc.Code,
                 }
         );
-        AdmitAsync(new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, new Amount(creditMicro, currency)), new Admitted(command, escrow))
-            .PipeTo(Self, Sender, success: reply => reply.ToMessage());
+        var (admit, admitted) = (
+            new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, new Amount(creditMicro, currency)),
+            new Admitted(command, escrow)
+        );
+        var admitting = creditMicro > 0 && _payee.Quotas.IsStranger(payer.Value) ? AdmitStrangerAsync(admit, admitted) : AdmitAsync(admit, admitted);
+        admitting.PipeTo(Self, Sender, success: reply => reply.ToMessage());
     }
 
     private async Task<Reply<Admitted>> AdmitAsync(object admit, Admitted admitted)

@@ -60,7 +60,8 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         Command<BalanceWaiters.WaitTimedOut>(overdue => _waiters!.Expire(overdue, State.GetTimeoutReply));
         Command<PayeeChannelCommands.Delivered>(MarkDelivered);
         Command<PayeeChannelCommands.Refund>(Refund);
-        Command<PayeeChannelCommands.Resolve>(resolve => PersistAndReply(State.Decide(resolve)));
+        Command<PayeeChannelCommands.Resolve>(Resolve);
+        Command<VoidInMemory>(Resolve);
         Command<PayeeChannelCommands.Get>(get => PersistAndReply(State.Decide(get)));
         Command<PayeeChannelCommands.GetHighestVoucher>(get => PersistAndReply(State.Decide(get)));
         Command<PayeeChannelCommands.Open>(Open);

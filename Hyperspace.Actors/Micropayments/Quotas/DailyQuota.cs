@@ -229,6 +229,11 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
                     + $"{Amount.MicroUsdc(units)}. This amount was not charged. The allowance {resets}. "
                     + "Ask the provider to trust this peer, pay from an escrow, or use another provider."
             ),
+            QuotaKind.StrangerJournal => new Refusal(
+                ErrorCodes.StrangerQuotaExceeded,
+                $"The provider stores {limit} bytes of payment records a day for all strangers together, and too few are left. This request was not charged. "
+                    + $"The quota {resets}. Ask the provider to trust this peer, or use another provider."
+            ),
             _ => new Refusal(
                 ErrorCodes.StrangerQuotaExceeded,
                 $"The provider serves all strangers together {limit} free calls a day (--stranger-calls), and none are left. The tool did not run. "

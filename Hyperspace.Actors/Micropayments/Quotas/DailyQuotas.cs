@@ -1,8 +1,10 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Quotas;
 
@@ -18,7 +20,11 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
     /// <summary>The free calls that all strangers share.</summary>
     public DailyQuota StrangerCalls { get; } = new(QuotaKind.StrangerCalls, options.StrangerCalls, registry, time);
 
-    private IEnumerable<DailyQuota> All => [Spending, StrangerCredit, StrangerCalls];
+    /// <summary>The growth of the payments journal that all strangers share. It increases with their credit, and is never less than for 1 USDC.</summary>
+    public DailyQuota StrangerJournal { get; } =
+        new(QuotaKind.StrangerJournal, Math.Max(options.StrangerCreditMicro / Amount.Scale, 1) * ChannelLimits.StrangerJournalBytes, registry, time);
+
+    private IEnumerable<DailyQuota> All => [Spending, StrangerCredit, StrangerCalls, StrangerJournal];
 
     /// <summary>Returns the quota of a kind.</summary>
     public DailyQuota Get(QuotaKind kind) => All.First(quota => quota.Kind == kind);
@@ -43,5 +49,6 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
         Spending.Dispose();
         StrangerCredit.Dispose();
         StrangerCalls.Dispose();
+        StrangerJournal.Dispose();
     }
 }

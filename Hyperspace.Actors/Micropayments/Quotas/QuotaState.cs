@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Quotas;
 
 /// <summary>The leased totals of the daily quotas on one UTC day. Each change is persisted as a whole state. This type is immutable and does no I/O.</summary>
-internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong StrangerCreditMicro = 0, ulong StrangerCalls = 0)
+internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong StrangerCreditMicro = 0, ulong StrangerCalls = 0, ulong StrangerJournalBytes = 0)
 {
     /// <summary>The journal format of the state (<c>quotas_journal.proto</c>).</summary>
     public static JournalFormat Format { get; } =
@@ -17,8 +17,9 @@ internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong Strang
                     SpendingMicro = s.SpendingMicro,
                     StrangerCreditMicro = s.StrangerCreditMicro,
                     StrangerCalls = s.StrangerCalls,
+                    StrangerJournalBytes = s.StrangerJournalBytes,
                 },
-            m => new(m.Day, m.SpendingMicro, m.StrangerCreditMicro, m.StrangerCalls)
+            m => new(m.Day, m.SpendingMicro, m.StrangerCreditMicro, m.StrangerCalls, m.StrangerJournalBytes)
         );
 
     /// <summary>Returns the UTC day of a time, in days since the Unix epoch.</summary>
@@ -33,6 +34,7 @@ internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong Strang
         {
             QuotaKind.Spending => SpendingMicro,
             QuotaKind.StrangerCredit => StrangerCreditMicro,
+            QuotaKind.StrangerJournal => StrangerJournalBytes,
             _ => StrangerCalls,
         };
 
@@ -57,6 +59,7 @@ internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong Strang
         {
             QuotaKind.Spending => this with { SpendingMicro = used },
             QuotaKind.StrangerCredit => this with { StrangerCreditMicro = used },
+            QuotaKind.StrangerJournal => this with { StrangerJournalBytes = used },
             _ => this with { StrangerCalls = used },
         };
 }

@@ -1,14 +1,17 @@
 using Akka.Actor;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -360,6 +363,83 @@ public sealed class PayChannelActorTests : IAsyncLifetime
             ErrorCodes.ChannelNotFound,
             (await Payer.Ask<Refusal>(new PayerChannelCommands.Close(ChannelPair.Key, first.ChannelId), EngineFixture.Timeout)).Code
         );
+    }
+
+    [Theory]
+    [InlineData("status")]
+    [InlineData("restart")]
+    [InlineData("replaced")]
+    public async Task Voucher_that_was_reported_as_refused_and_claimed_later_counts_toward_the_daily_limit(string learnedBy)
+    {
+        await PayAndServeAsync("a", 100);
+        var kept = (await PayAsync("b", 300)).Voucher;
+        await ReportAsync("b", PaymentOutcome.Refused);
+        await UntilSpentAsync(100);
+        Assert.IsType<VoucherAccepted>(await AcceptAsync(kept, "kept", 300));
+
+        var channel = ChannelIds.ToId(kept.ChannelId.Span);
+        switch (learnedBy)
+        {
+            case "status":
+                var close = new PayeeChannelCommands.Close(channel, new PayerId(ChannelPair.Payee.PeerId.ToString()), null);
+                await _payee.Get<ActorKeys.PayeeChannels>().Ask<PayeeChannelView>(close, EngineFixture.Timeout);
+                await ResolveAsync("a");
+                break;
+            case "restart":
+                await _payer.RestartAsync();
+                await ResolveAsync("a");
+                break;
+            default:
+                await _payer.RestartAsync();
+                await ReplaceChannelAsync();
+                await Payer.Ask<PayerChannelView>(new PayerChannelCommands.Close(ChannelPair.Key, channel), EngineFixture.Timeout);
+                break;
+        }
+
+        await UntilSpentAsync(400);
+
+        Task UntilSpentAsync(ulong micro) =>
+            Eventually.PollAsync(
+                () => _payer.Get<ActorKeys.Quotas>().Ask<QuotaUsage>(new QuotaCommands.Get(), EngineFixture.Timeout),
+                usage => usage.Spending.Used == micro
+            );
+    }
+
+    [ThoroughFact]
+    public async Task Stranger_makes_a_thousand_calls_but_cannot_grow_the_journal_much_beyond_its_quota()
+    {
+        ((FakePeerDirectory)_payee.Services.GetRequiredService<IPeerDirectory>()).Set(PayerId, PeerRelation.Stranger);
+        var (open, signer) = (ChannelPair.Open(terms => terms.DepositMicro = 2_000_000), new VoucherSigner(ChannelPair.Payer.Wallet));
+        var (id, payer, voucher) = (open.ChannelId, ChannelPair.PayerId, signer.Sign(open.Terms, 1_000_000));
+        Assert.IsType<PayeeChannelView>(await AskAsync(open));
+        var before = GetSize();
+        for (var call = 0; call < 1_000; call++)
+        {
+            var requestId = Guid.NewGuid().ToString();
+            Assert.IsType<VoucherAccepted>(await AcceptAsync(voucher, requestId, 1_000));
+            await AskAsync(new PayeeChannelCommands.Delivered(id, requestId));
+        }
+
+        var (micro, reply) = (1_000_000UL, (object?)null);
+        while (reply is null or VoucherAccepted && micro < 1_005_000)
+        {
+            reply = await AskAsync(new PayeeChannelCommands.AddToBalance(id, payer, signer.Sign(open.Terms, ++micro)));
+        }
+
+        Assert.Equal(ErrorCodes.StrangerQuotaExceeded, Assert.IsType<VoucherRefused>(reply).Code);
+        Assert.InRange(GetSize() - before, 1_000_000, 2_500_000);
+
+        var rows = CountRows();
+        Assert.IsType<Refusal>(await AskAsync(new PayeeChannelCommands.TopUp(id, payer, 2_000_001)));
+        Assert.False(Assert.IsType<PayeeChannelView>(await AskAsync(new PayeeChannelCommands.Resolve(id, payer, "unpaid"))).RequestPaid);
+        Assert.Equal(ErrorCodes.Conflict, Assert.IsType<VoucherRefused>(await AcceptAsync(voucher, "unpaid", 1)).Code);
+        Assert.Equal(rows, CountRows());
+        Assert.Equal(ChannelPhase.Closed, Assert.IsType<PayeeChannelView>(await AskAsync(new PayeeChannelCommands.Close(id, payer, voucher))).Phase);
+
+        Task<object> AskAsync(object command) => _payee.Get<ActorKeys.PayeeChannels>().Ask<object>(command, EngineFixture.Timeout);
+        long Query(string sql) => _payee.RunSql("payments.db", sql, command => (long)command.ExecuteScalar()!);
+        long GetSize() => Query("PRAGMA page_count") * Query("PRAGMA page_size");
+        long CountRows() => Query("SELECT count(*) FROM journal");
     }
 
     /// <summary>Records in the payer's journal that a new channel replaced the current channel, and opens the new channel at the payee.</summary>

@@ -1,6 +1,8 @@
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Tools.Invocation;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Quotas;
 
@@ -79,6 +81,24 @@ public class StrangerQuotaTests
         Assert.Equal(Exceeded, await peers.InvokeAsync());
         await TradingPeers.ResultAsync(peers.Buyer, "micropayments.channel.close", new() { ["channelId"] = channel });
         Assert.Equal(0.011m, await peers.ChargedAsync());
+    }
+
+    [Fact]
+    public async Task Stranger_is_refused_when_the_journal_quota_is_used_up_but_pays_nothing_and_can_close()
+    {
+        await using var peers = await TradingPeers.StartAsync();
+        var channel = await peers.OpenAsync(5);
+        Assert.Null(await peers.StreamAsync(5));
+        var journal = peers.Seller.Peer.Services.GetRequiredService<DailyQuotas>().StrangerJournal;
+        for (var bytes = journal.Limit; bytes > 0; bytes = await journal.TakeAsync(bytes) is null ? bytes : bytes / 2) { }
+
+        Assert.Equal(Exceeded, await peers.PayAsync(channel, 0.001m));
+        Assert.Equal(Exceeded, await peers.InvokeAsync());
+        Assert.Equal(Exceeded, await peers.StreamAsync(5));
+        await TradingPeers.ResultAsync(peers.Buyer, "micropayments.channel.close", new() { ["channelId"] = channel });
+        Assert.Equal((0.005m, (0.005m, 0m), 0), (await peers.ChargedAsync(), await peers.BudgetAsync(), peers.Seller.Tool.Served));
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => peers.OpenAsync(1));
+        Assert.Contains("bytes of payment records a day", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
