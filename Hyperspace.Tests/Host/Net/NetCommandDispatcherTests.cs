@@ -141,8 +141,17 @@ public sealed class NetCommandDispatcherTests : IAsyncLifetime
         );
         Assert.False((await _one.SendAsync("stream", new { peer = $"{_two.PeerId}", protocol = "/nobody/1.0.0" })).GetProperty("ok").GetBoolean());
 
+        // The DHT's first refresh may dial again, so follow this connection. The other side identifies it by its source port.
+        var connection = Assert.Single(await GetRemoteEndsAsync());
         await _one.CallAsync("close", new { peer = $"{_two.PeerId}" });
-        await Eventually.TrueAsync(async () => (await _one.CallAsync("peers")).GetProperty("peers").GetArrayLength() == 0);
+        await Eventually.PollAsync(GetRemoteEndsAsync, ends => !ends.Contains(connection));
+
+        async Task<List<string?>> GetRemoteEndsAsync() =>
+            [
+                .. from remote in (await _two.CallAsync("peers")).GetProperty("peers").EnumerateArray()
+                from end in remote.GetProperty("connections").EnumerateArray()
+                select end.GetProperty("addr").GetString(),
+            ];
 
         async Task<JsonElement> PeersAsync() => Assert.Single((await _one.CallAsync("peers")).GetProperty("peers").EnumerateArray());
     }
