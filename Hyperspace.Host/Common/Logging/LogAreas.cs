@@ -15,6 +15,7 @@ internal static class LogAreas
         ("Hyperspace.Libp2p", "network"),
         ("Hyperspace.Actors.Transport", "network"),
         ("Hyperspace.Actors.Replication", "network"),
+        ("Hyperspace.Actors.Access", "network"),
         ("Hyperspace.Actors.Circles", "network"),
         ("Hyperspace.Actors.Sharing", "network"),
         ("Hyperspace.Actors.Tools", "tools"),
