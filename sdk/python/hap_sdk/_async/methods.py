@@ -1078,10 +1078,11 @@ class RecursiveMethods(ServeMixin, Methods):
             True.
         idempotency_key: The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.
         audience: The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults
-            to this peer, circle members and trusted peers. "public" also reveals the task type, but does not publish the run. A step
-            that names a tool by ID always uses that tool.
+            to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A
+            step that names a tool by ID always uses that tool.
         reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.
-        folder: The absolute path of the caller's working directory, which selects the circle that receives the recorded run.
+        folder: The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded
+            run.
         """
         params = {
             "task": task,
