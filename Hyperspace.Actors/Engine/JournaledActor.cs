@@ -31,8 +31,10 @@ internal abstract class JournaledActor : PersistentActor
         Command<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(HealthProblem)));
         Command<SaveSnapshotSuccess>(OnSnapshotSaved);
         Command<SaveSnapshotFailure>(failed =>
-            Log.Warning(failed.Cause, "Failed to save a snapshot of {0}. Its events are persisted, but recovery will take longer.", PersistenceId)
-        );
+        {
+            Log.Warning(failed.Cause, "Failed to save a snapshot of {0}. Its events are persisted, but recovery will take longer.", PersistenceId);
+            OnSnapshotFinished();
+        });
         Command<DeleteMessagesSuccess>(_ => { });
         Command<DeleteMessagesFailure>(failed => Log.Warning(failed.Cause, "Failed to delete old events of {0}.", PersistenceId));
         Command<DeleteSnapshotsSuccess>(_ => { });
@@ -97,6 +99,9 @@ internal abstract class JournaledActor : PersistentActor
         }
     }
 
+    /// <summary>Called after a snapshot was saved or could not be saved.</summary>
+    protected virtual void OnSnapshotFinished() { }
+
     /// <summary>Sends <see cref="WriteFailedReply"/> to the caller that is waiting for the failed write.</summary>
     protected virtual void ReplyWriteFailed()
     {
@@ -156,5 +161,6 @@ internal abstract class JournaledActor : PersistentActor
         }
 
         DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1));
+        OnSnapshotFinished();
     }
 }

@@ -9,9 +9,20 @@ namespace Hyperspace.Actors.Reputation;
 internal sealed partial class ReputationActor
 {
     private static readonly TimeSpan DeferredSnapshotDelay = TimeSpan.FromHours(1);
+    private readonly List<IActorRef> _snapshotWaiters = [];
+    private int _pendingSnapshots;
     private int _strangerEntries;
     private int _strangerWrites;
     private bool _hasDeferredEvidence;
+
+    protected override void OnSnapshotFinished()
+    {
+        if (--_pendingSnapshots == 0)
+        {
+            _snapshotWaiters.ForEach(waiter => waiter.Tell(Akka.Done.Instance));
+            _snapshotWaiters.Clear();
+        }
+    }
 
     private void PersistWithinQuota(IReadOnlyList<IReputationEvent> events, Action onApplied)
     {
@@ -54,7 +65,7 @@ internal sealed partial class ReputationActor
     {
         if (!_hasDeferredEvidence)
         {
-            replyTo.Tell(Akka.Done.Instance);
+            ReplyAfterSnapshots(replyTo);
             return;
         }
 
@@ -62,13 +73,27 @@ internal sealed partial class ReputationActor
         PersistFor(replyTo, new ReplaysUpdated("", [], _time.GetUtcNow()), _ =>
         {
             SaveSnapshot(CreateSnapshot());
-            replyTo.Tell(Akka.Done.Instance);
+            ReplyAfterSnapshots(replyTo);
         });
+    }
+
+    // The peer stops after the reply, which would abandon a snapshot that is still being written.
+    private void ReplyAfterSnapshots(IActorRef replyTo)
+    {
+        if (_pendingSnapshots > 0)
+        {
+            _snapshotWaiters.Add(replyTo);
+        }
+        else
+        {
+            replyTo.Tell(Akka.Done.Instance);
+        }
     }
 
     private ReputationSnapshot CreateSnapshot()
     {
         (_strangerEntries, _strangerWrites, _hasDeferredEvidence) = (0, 0, false);
+        _pendingSnapshots++;
         return ReputationSnapshot.FromState(_state, _time.GetUtcNow());
     }
 

@@ -16,7 +16,7 @@ public static class ReputationExtensions
 {
     private const string ReadCopyName = "trust";
     private static readonly TimeSpan ReadCopyInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Registers <see cref="ITrust"/> as a service that any component can read.</summary>
     public static IServiceCollection AddTrust(this IServiceCollection services) =>
