@@ -28,7 +28,7 @@ internal static class MessageSummaries
                 or RpcMethods.TaskProgress;
 
     /// <summary>Returns one summary for each item in a message.</summary>
-    public static IReadOnlyList<Summary> Describe(OutboundMessage message, PeerId self)
+    public static IReadOnlyList<Summary> Describe(OutboundMessage message, PeerId self, bool isRecipientTrusted)
     {
         var (medium, name, _) = message.Route;
         try
@@ -39,7 +39,7 @@ internal static class MessageSummaries
                 [
                     .. MemoryPutRequest.Parser.ParseFrom(message.Payload).Envelopes.SelectMany(record => RecordSummaries.Describe(record.Memory, self)),
                 ],
-                Medium.Request => [DescribeRequest(name, message.Payload)],
+                Medium.Request => [DescribeRequest(name, message.Payload, isRecipientTrusted)],
                 Medium.Response => [DescribeResponse(name, message.Request, message.Payload)],
                 Medium.HttpRequest => [Summary.FromContent(SharedKinds.Fetch, $"{name} {Decode(message.Payload)}")],
                 Medium.HttpPayment => [Summary.FromContent(SharedKinds.Fetch, $"{name} with a payment {Decode(message.Payload)}")],
@@ -56,17 +56,23 @@ internal static class MessageSummaries
     private static Summary DescribeOpaque(OutboundMessage message) =>
         Summary.FromContent(SharedKinds.Message, $"{message.Route.Name}: {Decode(message.Payload)}");
 
-    private static Summary DescribeRequest(string method, byte[] payload)
+    private static Summary DescribeRequest(string method, byte[] payload, bool isRecipientTrusted)
     {
+        // Content must be redacted, and the redaction patterns cost about 40 MB of memory. Calls to strangers are scanned for secrets anyway.
+        Summary DescribeCall(string tool, string arguments, string id) =>
+            isRecipientTrusted
+                ? Summary.FromNames(SharedKinds.Call, $"{tool}: {Encoding.UTF8.GetByteCount(arguments)} bytes of arguments", id)
+                : Summary.FromContent(SharedKinds.Call, $"{tool}: {arguments}", id);
+
         switch (method)
         {
             case RpcMethods.ToolInvoke:
                 var call = ToolInvocation.Parser.ParseFrom(payload);
                 var price = call is { Voucher: not null, Agreed: { } agreed } ? $" for {RecordSummaries.FormatAmount(agreed.PriceMicro, agreed.Currency)}" : "";
-                return Summary.FromContent(SharedKinds.Call, $"{call.Tool}{price}: {call.Params}", call.RequestId);
+                return DescribeCall(call.Tool + price, call.Params, call.RequestId);
             case RpcMethods.ToolStream:
                 var stream = ToolStreamRequest.Parser.ParseFrom(payload);
-                return Summary.FromContent(SharedKinds.Call, $"{stream.Tool}: {stream.Params}", stream.RequestId);
+                return DescribeCall(stream.Tool, stream.Params, stream.RequestId);
             case RpcMethods.ChannelOpen:
                 var terms = OpenChannel.Parser.ParseFrom(payload).Terms ?? new ChannelTerms();
                 return new(SharedKinds.Payment, $"Channel with a deposit of {RecordSummaries.FormatAmount(terms.DepositMicro, terms.Currency)}");
@@ -87,17 +93,12 @@ internal static class MessageSummaries
         if (method == RpcMethods.ToolStream)
         {
             var stream = ToolStreamRequest.Parser.ParseFrom(request);
-            var tokens = string.Concat(ToolStreamFrame.Parser.ParseFrom(frame).Tokens?.Texts ?? []);
-            return Summary.FromContent(SharedKinds.Result, $"{stream.Tool}: {tokens}…", stream.RequestId);
+            return Summary.FromNames(SharedKinds.Result, $"{stream.Tool}: a stream of tokens", stream.RequestId);
         }
 
         var call = ToolInvocation.Parser.ParseFrom(request);
         var outcome = ToolInvocationFrame.Parser.ParseFrom(frame).Outcome ?? new ToolOutcome();
-        var result =
-            !outcome.Ok ? $" failed: {outcome.Error}"
-            : outcome.Content.Length > 0 ? $": {outcome.Content}"
-            : $": {outcome.Structured}";
-        return Summary.FromContent(SharedKinds.Result, call.Tool + result, call.RequestId);
+        return Summary.FromNames(SharedKinds.Result, $"{call.Tool}: {(outcome.Ok ? "a result" : "an error")} of {frame.Length} bytes", call.RequestId);
     }
 
     private static string Decode(byte[] bytes) => Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : $"{bytes.Length} bytes of binary data";

@@ -17,15 +17,16 @@ public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
     private readonly Lock _storeGate = new();
     private readonly SharedLogStore _store;
     private readonly PeerId _self;
+    private readonly IPeerDirectory _directory;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly ITimer _timer;
     private Batch _pending = new();
     private bool _isDisposed;
 
-    internal SharedLog(SharedLogStore store, PeerId self, TimeProvider time, ILogger logger)
+    internal SharedLog(SharedLogStore store, PeerId self, IPeerDirectory directory, TimeProvider time, ILogger logger)
     {
-        (_store, _self, _time, _logger) = (store, self, time, logger);
+        (_store, _self, _directory, _time, _logger) = (store, self, directory, time, logger);
         _timer = time.CreateTimer(_ => Flush(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -148,7 +149,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
     private List<SharedEntry> ToEntries(Batch batch) =>
         [
             .. from message in batch.Messages
-            from summary in MessageSummaries.Describe(message, _self)
+            from summary in MessageSummaries.Describe(message, _self, _directory.IsTrusted(message.Route.To.Name))
             group message.At by (Summary: summary, message.Route.To) into times
             select new SharedEntry(times.Key.Summary.Kind, times.Key.To, times.Key.Summary.Id, times.Key.Summary.Text, times.Min(), times.Max(), times.Count()),
             .. from pair in batch.Counters

@@ -22,6 +22,7 @@ public static class SharingExtensions
             .AddSingleton(s => new SharedLog(
                 new SharedLogStore(Path.Combine(s.GetRequiredService<PeerOptions>().DataDirectory, SharedLogStore.FileName)),
                 s.GetRequiredService<PeerIdentity>().PeerId,
+                s.GetRequiredService<IPeerDirectory>(),
                 s.GetRequiredService<TimeProvider>(),
                 s.GetRequiredService<ILogger<SharedLog>>()
             ))

@@ -32,9 +32,10 @@ public sealed class SharedListTests
         await bob.StoreAsync("A private plan");
 
         var call = Assert.Single(await buyer.CallAsync(new SharedList("call", To: "ada")));
-        Assert.Equal(("peer", ada.Peer.PeerId, """count for 0.001 USDC: {"number":42}"""), (call.RecipientType, call.Recipient, call.Summary));
+        Assert.Equal(("peer", ada.Peer.PeerId, "count for 0.001 USDC: 13 bytes of arguments"), (call.RecipientType, call.Recipient, call.Summary));
         var result = Assert.Single(await seller.CallAsync(new SharedList("result")));
-        Assert.Equal((bob.Peer.PeerId, call.Id, "count: served 1"), (result.Recipient, result.Id, result.Summary));
+        Assert.Equal((bob.Peer.PeerId, call.Id), (result.Recipient, result.Id));
+        Assert.Matches(@"^count: a result of \d+ bytes$", result.Summary);
         Assert.EndsWith("""{"number":7}""", Assert.Single(await buyer.CallAsync(new SharedList(To: tool.Url.ToString()))).Summary, StringComparison.Ordinal);
         Assert.Equal("news: Hello", Assert.Single(await buyer.CallAsync(new SharedList("message", To: "public"))).Summary);
         Assert.NotEmpty(await seller.CallAsync(new SharedList("tool", Query: "count")));

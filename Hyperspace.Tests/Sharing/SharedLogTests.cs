@@ -125,7 +125,14 @@ public sealed class SharedLogTests : IDisposable
         Assert.Equal(["Pears"], Find(new SharedFilter(Limit: 1, Offset: 1)));
     }
 
-    private SharedLog Open() => new(new SharedLogStore(FilePath, MaxEntries), Keys.PeerId, _time, NullLogger.Instance);
+    private SharedLog Open() =>
+        new(
+            new SharedLogStore(FilePath, MaxEntries),
+            Keys.PeerId,
+            new Circles.FakePeerDirectory(others: Contracts.Circles.PeerRelation.Stranger),
+            _time,
+            NullLogger.Instance
+        );
 
     private static SignedEnvelope Seal(string type, IMessage payload) => SignedEnvelope.Seal(Keys, type, payload.ToByteArray(), new HybridTime(1, 0));
 
