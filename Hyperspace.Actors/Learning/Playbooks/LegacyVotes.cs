@@ -3,7 +3,7 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>Recognizes votes that were signed before <c>is_vote</c> existed. Such a vote copies a lesson's text, so it looks like its author's lesson.</summary>
+/// <summary>Recognizes votes that were signed before <c>is_vote</c> existed. Such a vote copies a lesson's text and looks like a lesson.</summary>
 internal static class LegacyVotes
 {
     /// <summary>Returns the trusted records. Legacy records that may repeat a stranger's lesson are marked as votes.</summary>
