@@ -38,7 +38,7 @@ internal static class TaskCommand
         var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
         var audience = new Option<string?>("--audience")
         {
-            Description = "Use only the workers of this audience: private, a circle's name, or public (default: the default circle and trusted peers).",
+            Description = "Use only the workers of this audience: private, a circle's name, or public (default: trusted peers and the circle in use).",
         };
         var reward = new Option<double?>("--reward")
         {

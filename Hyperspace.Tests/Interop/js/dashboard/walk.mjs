@@ -88,7 +88,7 @@ try {
   await page.getByRole('button', { name: 'Remove buyer' }).waitFor()
   await page.getByRole('link', { name: 'Shared' }).click()
   await page.getByLabel('Kind').selectOption('result')
-  await page.getByRole('row', { name: /result buyer shout: .*HELLO/ }).waitFor()
+  await page.getByRole('row', { name: /result buyer shout: a result of \d+ bytes/ }).waitFor()
 
   seen.problems = []
   for (const view of ['Overview', 'Tools', 'Sessions', 'Tasks', 'Playbooks', 'Memory', 'Circles', 'Shared', 'Health']) {
