@@ -14,6 +14,7 @@ public sealed class PingService
 
     private const int PayloadLength = 32;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
     private readonly ISwitch _switch;
     private readonly TimeProvider _time;
 
@@ -36,7 +37,29 @@ public sealed class PingService
         await stream.WriteAsync(sent, cancellationToken).ConfigureAwait(false);
         var isComplete = await TryReadExactlyAsync(stream, received, cancellationToken).ConfigureAwait(false);
         var elapsed = _time.GetElapsedTime(start);
-        return isComplete && received.AsSpan().SequenceEqual(sent) ? elapsed : throw new IOException($"Ping failed: {peer} did not echo the payload.");
+        if (!isComplete || !received.AsSpan().SequenceEqual(sent))
+        {
+            throw new IOException($"Ping failed: {peer} did not echo the payload.");
+        }
+
+        await CloseAsync(stream, cancellationToken).ConfigureAwait(false);
+        return elapsed;
+    }
+
+    // A server allows only two ping streams per peer, and counts each until it has closed its own side. Without this wait, it can reset the next ping.
+    private async Task CloseAsync(IPeerStream stream, CancellationToken cancellationToken)
+    {
+        using var timeout = new TimedCancellation(CloseTimeout, _time, cancellationToken);
+        try
+        {
+            await stream.CloseWriteAsync(timeout.Token).ConfigureAwait(false);
+            await stream.ReadAsync(new byte[1], timeout.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The ping has succeeded. Servers may reset the stream instead of closing it.
+            stream.Reset();
+        }
     }
 
     private static async ValueTask<bool> TryReadExactlyAsync(IPeerStream stream, Memory<byte> buffer, CancellationToken cancellationToken)

@@ -28,6 +28,30 @@ public class SwitchTests
         Assert.Single(alice.Switch.GetConnections(bob.PeerId));
     }
 
+    [Fact]
+    public async Task Consecutive_pings_stay_within_the_stream_limit_of_a_server_that_closes_late()
+    {
+        await using var alice = await TestSwitch.StartAsync();
+        await using var bob = await TestSwitch.StartAsync();
+        bob.Switch.Handle(Hyperspace.Libp2p.Ping.PingService.Protocol, EchoAndCloseLateAsync, SwitchLimits.MaxPingStreams);
+        await alice.Switch.DialAsync(bob.Address);
+        for (var i = 0; i < 4 * SwitchLimits.MaxPingStreams; i++)
+        {
+            Assert.True(await alice.Ping.PingAsync(bob.PeerId) > TimeSpan.Zero);
+        }
+
+        static async Task EchoAndCloseLateAsync(IPeerStream stream, CancellationToken cancellationToken)
+        {
+            var buffer = new byte[32];
+            while (await stream.ReadAsync(buffer, cancellationToken) is > 0 and var read)
+            {
+                await stream.WriteAsync(buffer.AsMemory(0, read), cancellationToken);
+            }
+
+            await Task.Delay(20, cancellationToken);
+        }
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
