@@ -258,7 +258,46 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
 
     /// <summary>The audience of the bullet. A bullet that was derived from runs with different audiences is private.</summary>
     public Audience Audience { get; init; } = Audience.Private;
+
+    /// <summary>The name of the repository in which the lesson was learned, or null if it is unknown.</summary>
+    public string? Project { get; init; }
+
+    /// <summary>The network tools that the lesson is about.</summary>
+    public IReadOnlyList<LessonTool> Tools { get; init; } = [];
+
+    /// <summary>Whether the lesson was derived from runs instead of being reported by an agent or a person.</summary>
+    public bool IsGenerated { get; init; }
+
+    /// <summary>Whether the lesson is in use, awaits review or was replaced.</summary>
+    public LessonStatus Status { get; init; }
+
+    /// <summary>The ID of the lesson that replaces this lesson, or null if there is none.</summary>
+    public string? ReplacedBy { get; init; }
+
+    /// <summary>The ratings of the lesson, by peer. The author's own report of the lesson is not a rating.</summary>
+    public IReadOnlyList<LessonRating> Ratings { get; init; } = [];
 }
+
+/// <summary>The state of a lesson.</summary>
+public enum LessonStatus
+{
+    /// <summary>The lesson is delivered to agents.</summary>
+    Active,
+
+    /// <summary>The lesson's circle requires review, and no admin has approved the lesson yet.</summary>
+    Pending,
+
+    /// <summary>A newer lesson replaces this lesson.</summary>
+    Replaced,
+}
+
+/// <summary>A network tool that a lesson is about.</summary>
+/// <param name="Id">The tool ID.</param>
+/// <param name="DefinitionHash">A hash of the tool's description and input schema when the lesson was written, or empty if the tool was unknown.</param>
+public sealed record LessonTool(string Id, string DefinitionHash);
+
+/// <summary>The number of times that one peer's agents reported a lesson as helpful or as wrong.</summary>
+public sealed record LessonRating(string PeerId, ulong Helpful, ulong Wrong);
 
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
 public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience);

@@ -81,6 +81,7 @@ internal sealed class LearningPeer : IAsyncDisposable
                     .AddSingleton<IPeerDirectory>(peer.Directory)
                     .AddSingleton<ICircleRecords>(peer.Circles)
                     .AddSingleton<PublicTools>()
+                    .AddSingleton<Hyperspace.Actors.Learning.Catalog.LessonCatalog>()
                     .AddSingleton(new HybridClock(peer.Time))
                     .AddSingleton<TimeProvider>(peer.Time)
                     .AddSingleton<IRpc>(peer.Network)

@@ -1,0 +1,163 @@
+using System.ComponentModel.DataAnnotations;
+
+namespace Hyperspace.Client.Api;
+
+/// <summary>
+/// Searches the text of the lessons, runs and notes of this peer, its circles and its trusted peers, across all task types. The search is local. Items are
+/// ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant.
+/// </summary>
+/// <param name="Query">A task description or an error message.</param>
+/// <param name="TaskType">A tag whose items are preferred. It does not restrict the search.</param>
+/// <param name="Folder">The absolute path of the agent's working directory. Items from another repository rank lower and are marked.</param>
+/// <param name="TokenBudget">The maximum size of the returned text, in tokens.</param>
+/// <param name="Kinds">The kinds of items to return: "lesson", "run" or "note". The default is all kinds.</param>
+/// <param name="Tools">Tool IDs. Lessons about these tools are returned even if they do not match the query.</param>
+[Method("learning.recall"), Repeatable]
+public sealed record LearningRecall(
+    [MaxLength(16_384)] string Query,
+    [MaxLength(256)] string? TaskType = null,
+    [MaxLength(4096)] string? Folder = null,
+    [Range(1, 100_000)] int TokenBudget = 4000,
+    [MaxLength(3), MaxItemLength(16)] IReadOnlyList<string>? Kinds = null,
+    [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null
+) : IRequest<IReadOnlyList<RecalledItem>>;
+
+/// <summary>Lists the lessons of this peer, its circles and its trusted peers, newest first.</summary>
+/// <param name="TaskType">Selects the lessons with this tag.</param>
+/// <param name="Project">Selects the lessons from this repository.</param>
+/// <param name="Status">Selects the lessons with this status. The default is all statuses.</param>
+/// <param name="Limit">The maximum number of lessons to return.</param>
+/// <param name="Offset">The number of lessons to skip.</param>
+[Method("lessons.list"), Repeatable]
+public sealed record LessonsList(
+    [MaxLength(256)] string? TaskType = null,
+    [MaxLength(64)] string? Project = null,
+    [AllowedValues("active", "pending", "replaced", null)] string? Status = null,
+    [Range(1, 1000)] int Limit = 50,
+    [Range(0, int.MaxValue)] int Offset = 0
+) : IRequest<LessonPage>;
+
+/// <summary>Returns a lesson.</summary>
+/// <param name="Id">The lesson's ID, or a unique prefix of at least 6 characters.</param>
+[Method("lessons.get"), Repeatable]
+public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
+
+/// <summary>Records a lesson and sends it to its audience.</summary>
+/// <param name="Text">The lesson, in one or two sentences.</param>
+/// <param name="TaskType">An optional tag. The default is "general", or the tag of the replaced lesson.</param>
+/// <param name="Replaces">The ID, or a unique prefix, of a lesson that this lesson corrects. The new lesson has the same audience.</param>
+/// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
+/// <param name="Audience">The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or private.</param>
+/// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle and names the project.</param>
+[Method("lessons.add"), Repeatable]
+public sealed record LessonsAdd(
+    [MaxLength(2048)] string Text,
+    [MaxLength(256)] string? TaskType = null,
+    [MaxLength(64)] string? Replaces = null,
+    [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
+    [MaxLength(64)] string? Audience = null,
+    [MaxLength(4096)] string? Folder = null
+) : IRequest<Lesson>;
+
+/// <summary>Reports that a lesson helped or was wrong. The rating goes to the lesson's audience.</summary>
+/// <param name="Id">The lesson's ID, or a unique prefix.</param>
+/// <param name="Rating">The rating.</param>
+[Method("lessons.rate")]
+public sealed record LessonsRate([MaxLength(64)] string Id, [AllowedValues("helpful", "wrong")] string Rating) : IRequest<Lesson>;
+
+/// <summary>Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.</summary>
+/// <param name="Id">The lesson's ID, or a unique prefix.</param>
+[Method("lessons.delete")]
+public sealed record LessonsDelete([MaxLength(64)] string Id) : IRequest<Retraction>;
+
+/// <summary>Sends one of this peer's lessons to a further audience.</summary>
+/// <param name="Id">The lesson's ID, or a unique prefix.</param>
+/// <param name="Audience">"public" or a circle's name.</param>
+[Method("lessons.publish"), Repeatable]
+public sealed record LessonsPublish([MaxLength(64)] string Id, [MaxLength(64)] string Audience) : IRequest<Lesson>;
+
+/// <summary>Approves or rejects a pending lesson. Only an admin of the lesson's circle can review it.</summary>
+/// <param name="Id">The lesson's ID, or a unique prefix.</param>
+/// <param name="Approve">Whether the members' agents receive the lesson.</param>
+[Method("lessons.review")]
+public sealed record LessonsReview([MaxLength(64)] string Id, bool Approve) : IRequest<LessonReview>;
+
+/// <summary>The result of a review.</summary>
+/// <param name="Id">The lesson's ID.</param>
+/// <param name="Approved">Whether the lesson was approved.</param>
+/// <param name="Audience">The name of the circle.</param>
+public sealed record LessonReview(string Id, bool Approved, string Audience);
+
+/// <summary>A page of lessons.</summary>
+/// <param name="Lessons">The lessons.</param>
+/// <param name="Total">The number of lessons that match the filter.</param>
+public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
+
+/// <summary>A lesson: advice that an agent or a person recorded, or that was derived from runs.</summary>
+/// <param name="Id">The lesson's ID, which is the same on every peer.</param>
+/// <param name="Text">The advice.</param>
+/// <param name="TaskType">The lesson's tag.</param>
+/// <param name="Author">The author's peer ID.</param>
+/// <param name="AuthorName">The author's display name, or null if it is unknown.</param>
+/// <param name="CreatedAt">The time at which the lesson was recorded, by the author's clock.</param>
+/// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
+/// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
+/// <param name="Status">"active", "pending" (awaiting review) or "replaced".</param>
+/// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
+/// <param name="Generated">Whether the lesson was derived from runs.</param>
+/// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
+/// <param name="ToolChanged">Whether the definition of one of those tools has changed since the lesson was recorded.</param>
+/// <param name="Ratings">The peers whose agents used the lesson, with their ratings.</param>
+public sealed record Lesson(
+    string Id,
+    string Text,
+    string TaskType,
+    string Author,
+    string? AuthorName,
+    DateTimeOffset CreatedAt,
+    string? Project,
+    string Audience,
+    string Status,
+    string? ReplacedBy,
+    bool Generated,
+    IReadOnlyList<string> Tools,
+    bool ToolChanged,
+    IReadOnlyList<PeerRating> Ratings
+);
+
+/// <summary>The ratings that one peer's agents gave a lesson.</summary>
+/// <param name="PeerId">The peer's ID.</param>
+/// <param name="Name">The peer's display name, or null if it is unknown.</param>
+/// <param name="Helpful">The number of times that the lesson helped.</param>
+/// <param name="Wrong">The number of times that the lesson was wrong.</param>
+public sealed record PeerRating(string PeerId, string? Name, ulong Helpful, ulong Wrong);
+
+/// <summary>A lesson, run or note that matches a query.</summary>
+/// <param name="Kind">"lesson", "run" or "note".</param>
+/// <param name="Id">The bullet ID, trajectory ID or note ID.</param>
+/// <param name="ShortId">An 8-character ID to show to people and models.</param>
+/// <param name="Text">A lesson's text, a run's input, or the matching passage of a note.</param>
+/// <param name="Relevance">How well the item matches the query, from 0 to 1. 0 for a lesson that only concerns one of the requested tools.</param>
+/// <param name="Author">The author's peer ID.</param>
+/// <param name="AuthorName">The author's display name, or null if it is unknown.</param>
+/// <param name="CreatedAt">The time at which the item was recorded, by the author's clock.</param>
+/// <param name="Project">The repository that the item comes from, or null if it is unknown.</param>
+/// <param name="OtherProject">Whether the item comes from a different repository than the request's folder.</param>
+/// <param name="Confirmations">The number of near-duplicates that were merged into this item.</param>
+/// <param name="Lesson">The details of a lesson, or null for other kinds.</param>
+/// <param name="Run">The run, with shortened values, or null for other kinds.</param>
+public sealed record RecalledItem(
+    string Kind,
+    string Id,
+    string ShortId,
+    string Text,
+    double Relevance,
+    string Author,
+    string? AuthorName,
+    DateTimeOffset CreatedAt,
+    string? Project,
+    bool OtherProject,
+    int Confirmations,
+    Lesson? Lesson,
+    Run? Run
+);
