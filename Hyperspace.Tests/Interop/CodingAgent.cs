@@ -1,0 +1,177 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Hyperspace.Tests.Interop;
+
+/// <summary>The coding agents that <c>Interop/js/coding-agents</c> installs.</summary>
+public enum CodingAgentKind
+{
+    ClaudeCode,
+    Codex,
+    Gemini,
+    OpenCode,
+}
+
+/// <summary>A tool call that the scripted model makes.</summary>
+/// <param name="Name">The tool's name.</param>
+/// <param name="Input">An object with the arguments, or a string for a free-form tool.</param>
+/// <param name="Namespace">The tool's namespace in the OpenAI Responses API, such as <c>mcp__server</c>.</param>
+internal sealed record ScriptedCall(string Name, object Input, string? Namespace = null);
+
+/// <summary>A response of the scripted model: an answer, tool calls, or an HTTP error.</summary>
+internal sealed record ModelStep(string? Text, IReadOnlyList<ScriptedCall> Calls, int? Status = null)
+{
+    public static ModelStep Answer(string text) => new(text, []);
+
+    public static ModelStep Call(string name, object input, string? toolNamespace = null) => new(null, [new(name, input, toolNamespace)]);
+
+    public static ModelStep Error(int status) => new(null, [], status);
+}
+
+/// <summary>The result of running a coding agent once.</summary>
+/// <param name="ExitCode">The agent's exit code.</param>
+/// <param name="Output">The agent's standard output, followed by its standard error.</param>
+/// <param name="Requests">The bodies of the model requests that consumed a step, in order.</param>
+internal sealed record CodingAgentResult(int ExitCode, string Output, IReadOnlyList<JsonNode> Requests);
+
+/// <summary>
+/// Runs an unmodified coding agent against a scripted model on loopback. The agent has a temporary home directory and inherits only the variables that locate
+/// programs. Its proxy is a closed port, so it cannot reach the internet. Use it in slow tests only.
+/// </summary>
+internal sealed class CodingAgent : IDisposable
+{
+    public const string Folder = "coding-agents";
+    private const string ClosedPort = "http://127.0.0.1:9";
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
+
+    private readonly string _root = Directory.CreateTempSubdirectory("hyperspace-agent-").FullName;
+    private readonly CodingAgentKind _kind;
+
+    private CodingAgent(CodingAgentKind kind)
+    {
+        _kind = kind;
+        Home = Directory.CreateDirectory(Path.Combine(_root, "home")).FullName;
+        Project = Directory.CreateDirectory(Path.Combine(_root, "project")).FullName;
+        Variables = new(StringComparer.Ordinal)
+        {
+            ["HOME"] = Home,
+            ["TMPDIR"] = Directory.CreateDirectory(Path.Combine(_root, "tmp")).FullName,
+            ["PATH"] = Environment.GetEnvironmentVariable("PATH"),
+            ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT"),
+            ["SHELL"] = "/bin/bash",
+            ["HTTP_PROXY"] = ClosedPort,
+            ["HTTPS_PROXY"] = ClosedPort,
+            ["NO_PROXY"] = "127.0.0.1,localhost",
+            ["DO_NOT_TRACK"] = "1",
+            ["CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC"] = "1",
+            ["OPENCODE_DISABLE_AUTOUPDATE"] = "1",
+            ["OPENCODE_DISABLE_MODELS_FETCH"] = "1",
+        };
+    }
+
+    /// <summary>The agent's home directory.</summary>
+    public string Home { get; }
+
+    /// <summary>The agent's working directory.</summary>
+    public string Project { get; }
+
+    /// <summary>The agent's environment variables. A null value is not set.</summary>
+    public Dictionary<string, string?> Variables { get; }
+
+    /// <summary>Installs the agents if needed and creates an empty home and project. Skips the test if the agents cannot be installed.</summary>
+    public static async Task<CodingAgent> CreateAsync(CodingAgentKind kind)
+    {
+        var reason = await NpmFolder.InstallAsync(Folder);
+        Skip.If(reason is not null, reason);
+        return new CodingAgent(kind);
+    }
+
+    /// <summary>Runs a command of the agent that needs no model, such as <c>mcp list</c>.</summary>
+    public Task<CodingAgentResult> RunAsync(params string[] arguments) => RunAsync([], arguments);
+
+    /// <summary>Runs the agent while the model plays a script.</summary>
+    /// <param name="script">The model's responses, in order.</param>
+    /// <param name="arguments">The agent's arguments, such as <c>-p PROMPT</c> or <c>exec --skip-git-repo-check PROMPT</c>.</param>
+    /// <param name="input">The agent's standard input.</param>
+    public async Task<CodingAgentResult> RunAsync(IReadOnlyList<ModelStep> script, IReadOnlyList<string> arguments, string input = "")
+    {
+        var (scriptFile, requestsFile) = (Path.Combine(_root, "script.json"), Path.Combine(_root, "requests.jsonl"));
+        await File.WriteAllTextAsync(scriptFile, JsonSerializer.Serialize(script, JsonSerializerOptions.Web));
+        await File.WriteAllTextAsync(requestsFile, "");
+        using var deadline = new CancellationTokenSource(Timeout);
+        using var model = Start(["node", Path.Combine(NpmFolder.PathOf(Folder), "model-server.mjs"), scriptFile, requestsFile], []);
+        try
+        {
+            var url = await model.StandardOutput.ReadLineAsync(deadline.Token);
+            if (url is null)
+            {
+                throw new InvalidOperationException($"The model server did not start: {await model.StandardError.ReadToEndAsync()}");
+            }
+
+            var (command, variables) = GetCommand(url);
+            using var agent = Start([.. command, .. arguments], variables);
+            await using var kill = deadline.Token.Register(() => agent.Kill(entireProcessTree: true));
+            var (output, errors) = (agent.StandardOutput.ReadToEndAsync(deadline.Token), agent.StandardError.ReadToEndAsync(deadline.Token));
+            await agent.StandardInput.WriteAsync(input);
+            agent.StandardInput.Close();
+            await agent.WaitForExitAsync();
+            var requests = (await File.ReadAllLinesAsync(requestsFile)).Select(line => JsonNode.Parse(line)!).Where(request => (bool)request["isScripted"]!);
+            return new CodingAgentResult(agent.ExitCode, await output + await errors, [.. requests.Select(request => request["body"]!)]);
+        }
+        finally
+        {
+            model.Kill();
+        }
+    }
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    /// <summary>Returns the command and the variables that connect the agent to the model. Configuration files are left to the test.</summary>
+    private (string[] Command, Dictionary<string, string?> Variables) GetCommand(string url)
+    {
+        var modules = Path.Combine(NpmFolder.PathOf(Folder), "node_modules");
+        return _kind switch
+        {
+            CodingAgentKind.ClaudeCode => (
+                [Path.Combine(modules, "@anthropic-ai/claude-code-linux-x64/claude")],
+                new() { ["ANTHROPIC_BASE_URL"] = url, ["ANTHROPIC_API_KEY"] = "scripted" }
+            ),
+            CodingAgentKind.Codex => (
+                [
+                    Path.Combine(modules, "@openai/codex-linux-x64/vendor/x86_64-unknown-linux-musl/bin/codex"),
+                    "--config=model_provider=scripted",
+                    $$"""--config=model_providers.scripted={name="scripted",base_url="{{url}}/v1",request_max_retries=0,stream_max_retries=0}""",
+                    "--config=model=gpt-5.5",
+                    "--config=analytics.enabled=false",
+                    "--config=check_for_update_on_startup=false",
+                    "--config=features.plugins=false",
+                ],
+                []
+            ),
+            CodingAgentKind.Gemini => (
+                ["node", Path.Combine(modules, "@google/gemini-cli/bundle/gemini.js")],
+                new() { ["GOOGLE_GEMINI_BASE_URL"] = url, ["GEMINI_API_KEY"] = "scripted" }
+            ),
+            _ => ([Path.Combine(modules, "opencode-linux-x64-baseline/bin/opencode")], []),
+        };
+    }
+
+    private Process Start(string[] command, Dictionary<string, string?> variables)
+    {
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            WorkingDirectory = Project,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        start.Environment.Clear();
+        foreach (var (name, value) in variables.Concat(Variables).Where(variable => variable.Value is not null))
+        {
+            start.Environment[name] = value;
+        }
+
+        return Process.Start(start)!;
+    }
+}

@@ -1,0 +1,90 @@
+// A scripted model on loopback. Usage: node model-server.mjs SCRIPT.json REQUESTS.jsonl
+//
+// The server prints its URL, answers each model request with the script's next step, and appends the request to REQUESTS.jsonl before it answers.
+// It exits when standard input closes. A step is one of:
+//   { "text": "…" }                                   a final answer
+//   { "calls": [{ "name", "input", "namespace"? }] }  tool calls, optionally with "text"; a string input makes a free-form call
+//   { "status": 400 }                                 an API error
+// A request that offers no tools (a title, a summary) consumes no step.
+import { randomBytes } from "node:crypto";
+import { appendFileSync, readFileSync } from "node:fs";
+import { createServer } from "node:http";
+
+const [scriptFile, requestsFile] = process.argv.slice(2);
+const steps = JSON.parse(readFileSync(scriptFile, "utf8"));
+const newId = (prefix) => `${prefix}_${randomBytes(12).toString("hex")}`;
+
+function sendJson(response, status, body) {
+  response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
+}
+
+function sendEvents(response, events) {
+  response.writeHead(200, { "content-type": "text/event-stream" });
+  response.end(events.map((event) => `${event.type ? `event: ${event.type}\n` : ""}data: ${JSON.stringify(event)}\n\n`).join(""));
+}
+
+function anthropicMessages(response, body, { text, calls = [] }) {
+  const content = [
+    ...(text ? [{ type: "text", text }] : []),
+    ...calls.map(({ name, input }) => ({ type: "tool_use", id: newId("toolu"), name, input })),
+  ];
+  const usage = { input_tokens: 10, output_tokens: 10 };
+  const stop = { stop_reason: calls.length ? "tool_use" : "end_turn", stop_sequence: null };
+  const message = { id: newId("msg"), type: "message", role: "assistant", model: body.model, usage };
+  if (!body.stream) return sendJson(response, 200, { ...message, content, ...stop });
+  sendEvents(response, [
+    { type: "message_start", message: { ...message, content: [], stop_reason: null } },
+    ...content.flatMap((block, index) => [
+      { type: "content_block_start", index, content_block: block.type === "text" ? { ...block, text: "" } : { ...block, input: {} } },
+      {
+        type: "content_block_delta",
+        index,
+        delta: block.type === "text" ? { type: "text_delta", text } : { type: "input_json_delta", partial_json: JSON.stringify(block.input) },
+      },
+      { type: "content_block_stop", index },
+    ]),
+    { type: "message_delta", delta: stop, usage },
+    { type: "message_stop" },
+  ]);
+}
+
+function openAiResponses(response, body, { text, calls = [] }) {
+  const output = [
+    ...(text ? [{ type: "message", id: newId("msg"), role: "assistant", content: [{ type: "output_text", text, annotations: [] }] }] : []),
+    ...calls.map(({ name, namespace, input }) => ({
+      ...(typeof input === "string" ? { type: "custom_tool_call", input } : { type: "function_call", arguments: JSON.stringify(input) }),
+      id: newId("fc"),
+      call_id: newId("call"),
+      name,
+      namespace: namespace ?? undefined,
+    })),
+  ];
+  const id = newId("resp");
+  sendEvents(response, [
+    { type: "response.created", response: { id, model: body.model } },
+    ...output.map((item, index) => ({ type: "response.output_item.done", output_index: index, item })),
+    { type: "response.completed", response: { id, output, usage: { input_tokens: 10, output_tokens: 10, total_tokens: 20 } } },
+  ]);
+}
+
+const apis = [
+  [/\/messages$/, anthropicMessages],
+  [/\/responses$/, openAiResponses],
+];
+
+const server = createServer(async (request, response) => {
+  const chunks = [];
+  for await (const chunk of request) chunks.push(chunk);
+  const path = new URL(request.url, "http://localhost").pathname;
+  const api = request.method === "POST" && apis.find(([pattern]) => pattern.test(path))?.[1];
+  if (!api) return sendJson(response, 404, { error: { type: "not_found_error", message: `Unknown path: ${path}` } });
+
+  const body = JSON.parse(Buffer.concat(chunks));
+  const isScripted = body.tools?.length > 0;
+  appendFileSync(requestsFile, `${JSON.stringify({ path, isScripted, body })}\n`);
+  const step = isScripted ? (steps.shift() ?? { text: "The script has ended." }) : { text: "Summary." };
+  if (step.status) return sendJson(response, step.status, { type: "error", error: { type: "invalid_request_error", message: "Scripted error." } });
+  api(response, body, step);
+});
+server.listen(0, "127.0.0.1", () => console.log(`http://127.0.0.1:${server.address().port}`));
+process.stdin.on("end", () => process.exit()).resume();
