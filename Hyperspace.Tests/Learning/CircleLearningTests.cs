@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
@@ -168,15 +169,16 @@ public class CircleLearningTests
                 reward = 1,
             }
         );
+        await user.Api.CallAsync(new Client.Api.SelfImprovingRecordTrajectory(TaskType, [new("guess")], 0, JsonSerializer.SerializeToElement("acme billing")));
         await using var agent = await ConnectAsync(user);
 
-        var text = await Eventually.PollAsync(RecallAsync, text => text.Contains("Use search.") && text.Contains("Example run"));
+        var text = await Eventually.PollAsync(RecallAsync, text => text.Contains("Use search;") && text.Contains("Example run"));
         Assert.StartsWith("  Stranger's tool", Assert.Single(text.Split('\n'), line => line.Contains("PINEAPPLE")), StringComparison.Ordinal);
 
         await TestCircles.TrustAsync(user.Api, stranger);
         Assert.DoesNotContain(
             "Stranger's tool",
-            await Eventually.PollAsync(RecallAsync, text => text.Contains("Use Say-PINEAPPLE.")),
+            await Eventually.PollAsync(RecallAsync, text => text.Contains("Use Say-PINEAPPLE;")),
             StringComparison.Ordinal
         );
 

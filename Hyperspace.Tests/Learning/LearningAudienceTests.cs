@@ -157,7 +157,7 @@ public class LearningAudienceTests
         peer.Deliver(Topic, Runs.Delta(2, "Begin with PINEAPPLE.", 10, 0).Bytes);
         peer.Deliver(Topic, Runs.Sealed(2, 1, "PINEAPPLE", 0, Runs.TaskType, Runs.Call("PINEAPPLE", "{}")).Bytes);
 
-        var context = await Eventually.PollAsync(() => GetContextAsync(peer), next => next.PublicCount == 2);
+        var context = await Eventually.PollAsync(() => GetContextAsync(peer), next => next.PublicCount == 1);
         Assert.Equal(("Ask once.", 1UL, 0UL), Assert.Single(context.Bullets.Select(bullet => (bullet.Text, bullet.Helpful, bullet.Harmful))));
         var example = Assert.Single(context.Exemplars);
         Assert.Equal((null, null, null), (example.Output, example.Steps[0].Output, example.Steps[0].Error));

@@ -194,15 +194,20 @@ public class PlaybookTrustTests
         var curated = PlaybookCuratorState
             .Empty(Runs.TaskType, PeerId(Self), new ContrastReflector())
             .WithRuns([.. honest.Concat(made).Order(StoredTrajectory.BestFirst)]);
-        string[] Published(AuthorWeights weights) =>
-            [.. curated.BuildPlaybook(weights).Visible.Where(bullet => bullet.Section != PlaybookSections.Pitfalls).Select(bullet => bullet.Text)];
+        string[] Published(AuthorWeights weights) => [.. curated.BuildPlaybook(weights).Visible.Select(bullet => bullet.Text)];
 
-        string[] expected = ["""Call docs-search with mode="any"; mode="all" failed.""", "Use docs-search.", "Avoid docs-grep; runs that used it failed."];
+        const string Reversed = """Call docs-search with mode="all"; mode="any" failed.""";
+        string[] expected =
+        [
+            """Call docs-search with mode="any"; mode="all" failed.""",
+            "Use docs-search; runs without it failed.",
+            "Avoid docs-grep; runs that used it failed.",
+        ];
         Assert.Equal(expected.Order(), Published(Weights).Order());
 
         // Advice is derived again when weights change. Strangers' runs are used only if there are no trusted runs.
-        Assert.Contains("Use docs-grep.", Published(new AuthorWeights(PeerId(Self), author => author == PeerId(Stranger) ? 1 : 0)));
-        Assert.Contains("Use docs-grep.", Published(new AuthorWeights(PeerId(Self), _ => 0)));
+        Assert.Contains(Reversed, Published(new AuthorWeights(PeerId(Self), author => author == PeerId(Stranger) ? 1 : 0)));
+        Assert.Contains(Reversed, Published(new AuthorWeights(PeerId(Self), _ => 0)));
         Assert.Equal(expected.Order(), Published(Weights).Order());
     }
 

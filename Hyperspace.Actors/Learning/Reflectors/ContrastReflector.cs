@@ -5,9 +5,9 @@ using Hyperspace.Actors.Replication;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Derives playbook lessons by comparing successful runs with failed runs, without using a model. The lessons state which tool and provider to call, which
-/// parameters matter, and which errors to expect. This is a deterministic version of the reflector in the ACE paper (arXiv:2510.04618) that relies only on
-/// counting.
+/// Derives playbook lessons by comparing successful runs with failed runs, without using a model. The lessons state which tool and provider to call, and which
+/// parameters matter. Every lesson needs both outcomes: a success alone does not show that a call helped. This is a deterministic version of the reflector in
+/// the ACE paper (arXiv:2510.04618) that relies only on counting.
 /// </summary>
 internal sealed class ContrastReflector : IReflector
 {
@@ -16,42 +16,35 @@ internal sealed class ContrastReflector : IReflector
     /// </summary>
     public const int MaxRuns = 512;
 
+    /// <summary>The minimum number of runs on each side of a comparison in which more than one thing differs.</summary>
+    public const int MinRuns = 3;
+
     /// <inheritdoc/>
     public IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<StoredTrajectory> runs)
     {
-        var compared = TakeFairShare(runs.Where(run => !run.IsFailure)).Concat(TakeFairShare(runs.Where(run => run.IsFailure)));
-        var calls = compared.SelectMany(RunToolCall.FromRun).ToList();
-        var bullets = new List<DerivedBullet>();
-        foreach (var tool in calls.GroupBy(call => call.Tool, StringComparer.Ordinal).OrderBy(group => group.Key, StringComparer.Ordinal))
-        {
-            var findings = ParameterContrast.Find(tool.Key, [.. GetGoodCalls(tool)], [.. GetBadCalls(tool)]).ToList();
-            bullets.AddRange(findings.Select(finding => finding.Bullet));
-            bullets.AddRange(DerivePitfalls(tool.Key, [.. tool]));
+        List<StoredTrajectory> compared = [.. TakeFairShare(runs.Where(run => !run.IsFailure)), .. TakeFairShare(runs.Where(run => run.IsFailure))];
+        var tools = compared
+            .SelectMany(RunToolCall.FromRun)
+            .GroupBy(call => call.Tool, StringComparer.Ordinal)
+            .OrderBy(tool => tool.Key, StringComparer.Ordinal)
+            .ToList();
+        var bullets = tools.SelectMany(tool => ParameterContrast.Find(tool.Key, [.. GetGoodCalls(tool)], [.. GetBadCalls(tool)])).ToList();
 
-            // A failure that a parameter explains does not count against the tool.
-            var explained = findings.SelectMany(finding => finding.Bullet.Context).ToHashSet();
-            var judged = tool.Where(call => !explained.Contains(call.Run) || call.Run.IsSuccess).ToList();
+        // A failure that a parameter explains is no evidence about the choice of tools.
+        var explained = bullets.SelectMany(bullet => bullet.Context).Where(run => run.IsFailure).ToHashSet();
+        compared.RemoveAll(explained.Contains);
+        foreach (var tool in tools)
+        {
+            var calls = tool.Where(call => !explained.Contains(call.Run)).ToList();
+            bullets.AddRange(Compare(PlaybookSections.Tools, tool.Key, tool.Key, calls, compared));
+            var callers = calls.Select(call => call.Run).Distinct().ToList();
             bullets.AddRange(
-                DeriveChoices(
-                    PlaybookSections.Tools,
-                    judged,
-                    _ => tool.Key,
-                    (good, _) => good ? $"Use {tool.Key}." : $"Avoid {tool.Key}; runs that used it failed.",
-                    runs.Any(run => run.IsSuccess)
-                )
+                calls
+                    .Where(call => call.Provider.Length > 0)
+                    .GroupBy(call => call.Provider, StringComparer.Ordinal)
+                    .OrderBy(provider => provider.Key, StringComparer.Ordinal)
+                    .SelectMany(provider => Compare(PlaybookSections.Providers, tool.Key, $"{tool.Key} at {provider.Key}", [.. provider], callers))
             );
-            if (judged.Select(call => call.Provider).Where(provider => provider.Length > 0).Distinct().Count() > 1)
-            {
-                bullets.AddRange(
-                    DeriveChoices(
-                        PlaybookSections.Providers,
-                        judged.Where(call => call.Provider.Length > 0),
-                        call => call.Provider,
-                        (good, provider) => good ? $"Call {tool.Key} at {provider}." : $"Avoid {tool.Key} at {provider}; runs that used it failed.",
-                        judged.Any(call => call.Run.IsSuccess)
-                    )
-                );
-            }
         }
 
         return bullets;
@@ -60,83 +53,32 @@ internal sealed class ContrastReflector : IReflector
     private static IEnumerable<StoredTrajectory> TakeFairShare(IEnumerable<StoredTrajectory> runs) =>
         FairShare.Order(runs, StoredTrajectory.BestFirst, run => run.Author).Take(MaxRuns);
 
-    /// <summary>
-    /// Derives a playbook lesson for each tool or provider that the runs used. If any run succeeded with that tool or provider, the lesson recommends it. If
-    /// runs failed with it and succeeded only with an alternative, the lesson warns against it.
-    /// </summary>
-    private static IEnumerable<DerivedBullet> DeriveChoices(
-        string section,
-        IEnumerable<RunToolCall> calls,
-        Func<RunToolCall, string> getChoice,
-        Func<bool, string, string> text,
-        bool othersSucceeded
-    )
+    /// <summary>Compares the runs that made a choice, such as a tool or a provider, with the runs that did not. Returns at most one lesson.</summary>
+    private static IEnumerable<DerivedBullet> Compare(string section, string tool, string choice, List<RunToolCall> calls, List<StoredTrajectory> runs)
     {
-        foreach (var choice in calls.GroupBy(getChoice, StringComparer.Ordinal).OrderBy(group => group.Key, StringComparer.Ordinal))
+        var with = calls.Select(call => call.Run).ToHashSet();
+        var succeededWith = calls.Where(call => call.Run.IsSuccess && call.Ok).Select(call => call.Run).ToHashSet();
+        var failedWith = with.Where(run => run.IsFailure).ToList();
+        var succeededWithout = runs.Where(run => run.IsSuccess && !with.Contains(run)).ToList();
+        var failedWithout = runs.Where(run => run.IsFailure && !with.Contains(run)).ToList();
+        if (succeededWith.Count > failedWith.Count && failedWithout.Count > succeededWithout.Count && AreComparable(succeededWith, failedWithout))
         {
-            var succeeded = choice.Where(call => call.Run.IsSuccess && call.Ok).Select(call => call.Run).ToHashSet();
-            var failed = choice.Where(call => call.Run.IsFailure).Select(call => call.Run).ToHashSet();
-            if (succeeded.Count > 0)
-            {
-                yield return new DerivedBullet(section, text(true, choice.Key), succeeded, failed, []);
-            }
-            else if (failed.Count > 0 && othersSucceeded)
-            {
-                yield return new DerivedBullet(section, text(false, choice.Key), failed, [], []);
-            }
+            yield return new DerivedBullet(section, tool, $"Use {choice}; runs without it failed.", succeededWith, failedWith, failedWithout);
+        }
+        else if (succeededWith.Count == 0 && succeededWithout.Count > failedWithout.Count && AreComparable(succeededWithout, failedWith))
+        {
+            yield return new DerivedBullet(section, tool, $"Avoid {choice}; runs that used it failed.", failedWith, [], succeededWithout);
         }
     }
+
+    // A task type can hold unrelated tasks, so a few runs are evidence only if they attempted the same task.
+    private static bool AreComparable(IReadOnlyCollection<StoredTrajectory> succeeded, IReadOnlyCollection<StoredTrajectory> failed) =>
+        Math.Min(succeeded.Count, failed.Count) >= MinRuns
+        || succeeded.Where(run => run.HasInput).Select(run => run.Goal).Intersect(failed.Select(run => run.Goal), StringComparer.Ordinal).Any();
 
     /// <summary>Returns the last successful call of each successful run. Earlier calls may have been trial and error.</summary>
     private static IEnumerable<RunToolCall> GetGoodCalls(IEnumerable<RunToolCall> calls) =>
         calls.Where(call => call.Run.IsSuccess && call.Ok).GroupBy(call => call.Run.Id, StringComparer.Ordinal).Select(run => run.Last());
 
     private static IEnumerable<RunToolCall> GetBadCalls(IEnumerable<RunToolCall> calls) => calls.Where(call => call.Run.IsFailure || !call.Ok);
-
-    private static IEnumerable<DerivedBullet> DerivePitfalls(string tool, IReadOnlyList<RunToolCall> calls)
-    {
-        var succeeding = calls.Where(call => call.Ok && call.Parameters is not null).ToList();
-        foreach (
-            var error in calls
-                .Where(call => call.ErrorCode.Length > 0)
-                .GroupBy(call => call.ErrorCode, StringComparer.Ordinal)
-                .OrderBy(group => group.Key, StringComparer.Ordinal)
-        )
-        {
-            var failing = error.Where(call => call.Parameters is not null).ToList();
-            var condition = failing.Count == error.Count() && succeeding.Count > 0 ? DescribeFailureCondition(failing, succeeding) : "";
-            yield return new DerivedBullet(
-                PlaybookSections.Pitfalls,
-                $"{tool} fails with {error.Key}{condition}.",
-                [.. error.Select(call => call.Run).Distinct()],
-                [],
-                []
-            );
-        }
-    }
-
-    /// <summary>
-    /// Describes a condition that holds for all failing calls but for no successful call. The condition is either a missing parameter or a particular parameter
-    /// value. Returns an empty string if there is no such condition.
-    /// </summary>
-    private static string DescribeFailureCondition(IReadOnlyList<RunToolCall> failing, IReadOnlyList<RunToolCall> succeeding)
-    {
-        var absent = succeeding[0]
-            .Parameters!.Keys.Order(StringComparer.Ordinal)
-            .FirstOrDefault(key => succeeding.All(call => call.Parameters!.ContainsKey(key)) && !failing.Any(call => call.Parameters!.ContainsKey(key)));
-        if (absent is not null)
-        {
-            return $" when {absent} is left out";
-        }
-
-        var value = failing[0]
-            .Parameters!.OrderBy(p => p.Key, StringComparer.Ordinal)
-            .Where(p =>
-                failing.All(call => call.Parameters!.GetValueOrDefault(p.Key) == p.Value)
-                && !succeeding.Any(call => call.Parameters!.GetValueOrDefault(p.Key) == p.Value)
-            )
-            .Select(p => $" when {p.Key}={p.Value}")
-            .FirstOrDefault();
-        return value ?? "";
-    }
 }

@@ -3,13 +3,15 @@ using Hyperspace.Actors.Learning.Trajectories;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>A playbook lesson that is computed from the stored runs.</summary>
-/// <param name="Section">The section name: "tools", "providers", "parameters" or "pitfalls".</param>
+/// <param name="Section">The section name: "tools", "providers" or "parameters".</param>
+/// <param name="Tool">The name of the tool that the lesson is about, without its provider.</param>
 /// <param name="Text">The advice, as one sentence.</param>
 /// <param name="Helpful">The runs that support the bullet.</param>
 /// <param name="Harmful">The runs that contradict the bullet.</param>
 /// <param name="Context">Other runs that the bullet was derived from, such as the failures that it explains.</param>
 internal sealed record DerivedBullet(
     string Section,
+    string Tool,
     string Text,
     IReadOnlyCollection<StoredTrajectory> Helpful,
     IReadOnlyCollection<StoredTrajectory> Harmful,

@@ -8,14 +8,11 @@ internal static class ParameterContrast
     private const int MaxFailedValues = 3;
     private const int MinSamplesForUniqueness = 4;
 
-    /// <summary>A tool parameter that affected whether calls succeeded, together with the failures that the parameter explains.</summary>
-    public sealed record Finding(ParameterAdvice Advice, DerivedBullet Bullet);
-
-    /// <summary>Compares the calls of one tool and returns the parameters that affected the outcome.</summary>
+    /// <summary>Compares the calls of one tool and returns a lesson for each parameter that affected the outcome.</summary>
     /// <param name="tool">The tool's name.</param>
     /// <param name="good">The calls that led to a successful run.</param>
     /// <param name="bad">All calls in failed runs, and the failed calls in other runs.</param>
-    public static IEnumerable<Finding> Find(string tool, IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad)
+    public static IEnumerable<DerivedBullet> Find(string tool, IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad)
     {
         good = [.. good.Where(call => call.Parameters is not null)];
         bad = [.. bad.Where(call => call.Parameters is not null)];
@@ -28,14 +25,23 @@ internal static class ParameterContrast
         {
             var goodRuns = GroupRunsByValue(good, key);
             var badRuns = GroupRunsByValue(bad, key);
-            if (!IsNearUnique(good, bad, key) && Contrast(tool, key, goodRuns, badRuns) is { } finding)
+            if (!IsNearUnique(good, bad, key) && Contrast(tool, key, goodRuns, badRuns) is { } bullet && IsSupported(bullet, key, good, bad))
             {
-                yield return finding;
+                yield return bullet;
             }
         }
     }
 
-    private static Finding? Contrast(
+    // With few runs, a parameter is the cause only if a good call and a bad call differ in no other setting.
+    private static bool IsSupported(DerivedBullet bullet, string key, IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad) =>
+        Math.Min(bullet.Helpful.Count, bullet.Context.Count) >= ContrastReflector.MinRuns
+        || good.Where(call => bullet.Helpful.Contains(call.Run))
+            .Any(a => bad.Any(b => bullet.Context.Contains(b.Run) && FindDifferences(a, b).SequenceEqual([key])));
+
+    private static IEnumerable<string> FindDifferences(RunToolCall a, RunToolCall b) =>
+        a.Parameters!.Keys.Union(b.Parameters!.Keys).Where(key => a.Parameters.GetValueOrDefault(key) != b.Parameters.GetValueOrDefault(key));
+
+    private static DerivedBullet? Contrast(
         string tool,
         string key,
         Dictionary<string, HashSet<StoredTrajectory>> good,
@@ -59,16 +65,8 @@ internal static class ParameterContrast
 
         var advice = new ParameterAdvice(tool, key, best.Length == 0 ? null : best);
         var text = advice.ToText([.. failed.Select(value => value.Length == 0 ? null : value)]);
-        return new Finding(
-            advice,
-            new DerivedBullet(
-                ParameterAdvice.Section,
-                text,
-                good[best],
-                bad.GetValueOrDefault(best) ?? [],
-                [.. failed.SelectMany(value => bad[value]).Distinct()]
-            )
-        );
+        var explained = failed.SelectMany(value => bad[value]).ToHashSet();
+        return new DerivedBullet(ParameterAdvice.Section, tool, text, good[best], bad.GetValueOrDefault(best) ?? [], explained);
     }
 
     /// <summary>

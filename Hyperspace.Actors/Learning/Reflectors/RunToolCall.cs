@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
@@ -11,9 +10,8 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// <param name="Run">The run that contains the step.</param>
 /// <param name="Id">The tool id as it appears in the step: <c>{peerId}/{name}</c>, or only the name.</param>
 /// <param name="Ok">Whether the step succeeded.</param>
-/// <param name="ErrorCode">The stable error code at the start of the error message, or an empty string.</param>
 /// <param name="Parameters">The short scalar parameters by name, with values as JSON, or null if the input is not a JSON object.</param>
-internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool Ok, string ErrorCode, IReadOnlyDictionary<string, string>? Parameters)
+internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool Ok, IReadOnlyDictionary<string, string>? Parameters)
 {
     /// <summary>The maximum number of calls that are evaluated per run. The last calls are used, because they led to the outcome.</summary>
     public const int MaxCalls = 32;
@@ -34,13 +32,11 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
     public static IEnumerable<RunToolCall> FromRun(StoredTrajectory run) =>
         from step in run.Parse().Steps.Where(step => step.Kind.Equals("tool", StringComparison.OrdinalIgnoreCase)).TakeLast(MaxCalls)
         where ToolName().IsMatch(step.Name) && run.CanLearnFrom(step)
-        select new RunToolCall(run, new ToolId(step.Name), step.Ok, step.Ok ? "" : GetErrorCode(step), ExtractParameters(step.Input, run));
-
-    private static string GetErrorCode(TrajectoryStep step) => LeadingCode().Match(step.Error).Groups[1].Value;
+        select new RunToolCall(run, new ToolId(step.Name), step.Ok, ExtractParameters(step.Input, run));
 
     /// <summary>
-    /// Extracts the parameters of a tool call that look like settings: short scalar values that do not come from the task's input. Sentences, long strings and
-    /// words from the task are skipped, because they reveal nothing about how to call the tool in general.
+    /// Extracts the parameters of a tool call that look like settings: short scalar values that do not come from the task's input. Sentences, long strings,
+    /// identifiers and values from the task are skipped, because they reveal nothing about how to call the tool in general.
     /// </summary>
     private static Dictionary<string, string>? ExtractParameters(string input, StoredTrajectory run)
     {
@@ -56,7 +52,7 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
                 ? null
                 : json
                     .RootElement.EnumerateObject()
-                    .Where(p => ParameterName().IsMatch(p.Name) && IsSetting(p.Value, run))
+                    .Where(p => ParameterName().IsMatch(p.Name) && !IdentifierName().IsMatch(p.Name) && IsSetting(p.Value, run))
                     .DistinctBy(p => p.Name)
                     .Take(MaxParameters)
                     .ToDictionary(p => p.Name, p => p.Value.GetRawText(), StringComparer.Ordinal);
@@ -71,11 +67,12 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
         value.ValueKind switch
         {
             JsonValueKind.True or JsonValueKind.False => true,
-            JsonValueKind.Number => value.GetRawText().Length <= MaxValueLength,
-            JsonValueKind.String => SettingValue().IsMatch(value.GetString()!)
-                && !InputTerms.ComputeHashes(InputTerms.Extract(value.GetString())).Any(run.Terms.Contains),
+            JsonValueKind.Number => value.GetRawText().Length <= MaxValueLength && !IsFromTask(value.GetRawText(), run),
+            JsonValueKind.String => SettingValue().IsMatch(value.GetString()!) && !IsFromTask(value.GetString()!, run),
             _ => false,
         };
+
+    private static bool IsFromTask(string value, StoredTrajectory run) => InputTerms.ComputeHashes(InputTerms.Extract(value)).Any(run.Terms.Contains);
 
     [GeneratedRegex(@"^(?:[A-Za-z0-9_.-]{0,128}/)?[A-Za-z0-9_.-]{1,128}\z", RegexOptions.CultureInvariant)]
     private static partial Regex ToolName();
@@ -86,6 +83,6 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
     [GeneratedRegex(@"^[A-Za-z0-9_.:/+-]{1,32}\z", RegexOptions.CultureInvariant)]
     private static partial Regex SettingValue();
 
-    [GeneratedRegex(@"^\W{0,2}([A-Z][A-Z0-9]*(?:_[A-Z0-9]+){0,6})\b", RegexOptions.CultureInvariant)]
-    private static partial Regex LeadingCode();
+    [GeneratedRegex(@"(?:^|[_.-])(?i:ids?|uuid|key|number|cursor|token|offset|page)\z|[a-z](?:Ids?|ID|Key|Number|Token)\z", RegexOptions.CultureInvariant)]
+    private static partial Regex IdentifierName();
 }
