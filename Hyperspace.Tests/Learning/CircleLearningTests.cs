@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
@@ -169,7 +168,16 @@ public class CircleLearningTests
                 reward = 1,
             }
         );
-        await user.Api.CallAsync(new Client.Api.SelfImprovingRecordTrajectory(TaskType, [new("guess")], 0, JsonSerializer.SerializeToElement("acme billing")));
+        await user.CallAsync(
+            "selfImproving.recordTrajectory",
+            new
+            {
+                taskType = TaskType,
+                input = "acme billing",
+                steps = new[] { new { name = "guess" } },
+                reward = 0,
+            }
+        );
         await using var agent = await ConnectAsync(user);
 
         var text = await Eventually.PollAsync(RecallAsync, text => text.Contains("Use search;") && text.Contains("Example run"));
