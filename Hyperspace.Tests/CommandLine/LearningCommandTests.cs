@@ -10,8 +10,8 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     private const string TaskType = "greeting";
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
 
-    // The reputation command shows the same data, together with the reasons.
-    private static readonly string[] MethodsWithoutCommand = ["reputation.get"];
+    // The lessons and reputation commands show the same data in more detail.
+    private static readonly string[] MethodsWithoutCommand = ["learning.playbook", "reputation.get"];
 
     [ThoroughFact]
     public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
@@ -30,8 +30,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         Assert.Contains("say hello", await TextAsync("curriculum", TaskType), StringComparison.Ordinal);
         Assert.Equal(0.5, (await JsonAsync("curriculum", TaskType, "--limit", "1"))[0]!["successRate"]!.GetValue<double>());
 
-        Assert.Contains(":: Greet first.", await TextAsync("reflect", TaskType, "success", "Greet first.", "--run", recorded), StringComparison.Ordinal);
-        Assert.Contains(":: Greet first.", await TextAsync("playbook", TaskType), StringComparison.Ordinal);
+        await TextAsync("lessons", "add", "Greet first.", "--tag", TaskType);
         var context = await TextAsync("context", TaskType, "say hello", "--limit", "8");
         foreach (var told in new[] { "- Greet first.", "## say hello", "peer/echo {\"message\":\"hi\"} → hi", "contextId ctx_" })
         {
@@ -69,14 +68,14 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     {
         var root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
         var sources = string.Concat(Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "Cli", "Commands"), "*.cs").Select(File.ReadAllText));
-        string[] prefixes = ["selfImproving.", "learning.", "matrix.", "reputation."];
+        string[] prefixes = ["selfImproving.", "learning.", "lessons.", "matrix.", "reputation."];
         var without = peer
             .Methods.Select(method => method.Name)
             .Where(name =>
                 Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
                 && !sources.Contains($"\"{name}\"", StringComparison.Ordinal)
             );
-        Assert.Equal(MethodsWithoutCommand, without);
+        Assert.Equal(MethodsWithoutCommand, without.Order(StringComparer.Ordinal));
 
         var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "command-line.md"));
         var listed = CommandTree

@@ -1,6 +1,4 @@
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Options;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -40,31 +38,5 @@ public class ModelEndpointOptionTests
     {
         Assert.Null(ModelEndpointOption.Parse("openai=http://127.0.0.1/v1,model=x", "broken\nkey", out var error));
         Assert.DoesNotContain("broken", error, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Playbook_is_printed_by_section_in_the_ACE_format()
-    {
-        static JsonObject Bullet(string id, string section, string text) =>
-            new()
-            {
-                ["id"] = id,
-                ["section"] = section,
-                ["text"] = text,
-                ["helpful"] = 3,
-                ["harmful"] = 1,
-                ["score"] = 0.6,
-            };
-        Assert.Equal(
-            "## TOOLS\n[b] helpful=3 harmful=1 :: Use docs-search.\n\n## INSIGHTS\n[a] helpful=3 harmful=1 :: Ask twice.\n[c] helpful=3 harmful=1 "
-                + ":: Wait.\n\n## OTHERS\n[d] helpful=3 harmful=1 :: Rest.",
-            PlaybookCommand.FormatBullets([
-                Bullet("a", "insights", "Ask twice."),
-                Bullet("b", "tools", "Use docs-search."),
-                Bullet("c", "insights", "Wait."),
-                Bullet("d", "others", "Rest."),
-            ])
-        );
-        Assert.StartsWith("The playbook is empty", PlaybookCommand.FormatBullets([]), StringComparison.Ordinal);
     }
 }

@@ -53,10 +53,6 @@ public class PrintedTextTests
         Assert.StartsWith("The playbook is empty", LearningCommands.FormatContext(context), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Playbook_output_escapes_untrusted_text() =>
-        Assert.Equal($"## INSIGHTS\n[b] helpful=1 harmful=0 :: {Shown}", PlaybookCommand.FormatBullets([Bullet(Hostile)]));
-
     private static JsonObject Bullet(string text) =>
         new()
         {

@@ -24,7 +24,7 @@ public class UsageErrorTests
     [InlineData("discover|x|--max-price|much", "amount")]
     [InlineData("record|not json", "JSON object")]
     [InlineData("record|[1]", "JSON object")]
-    [InlineData("reflect|greeting|maybe|insight", "maybe")]
+    [InlineData("lessons|rate|5f1c0a7b|maybe", "maybe")]
     [InlineData("matrix|register|tool|name|text", "tool")]
     [InlineData("rate|2|--peer|x", "VALUE")]
     [InlineData("rate|1", "exactly one")]

@@ -23,6 +23,7 @@ internal static class CircleCommand
                 Leave(),
                 Use(),
                 ShareResults(),
+                Review(),
             },
             SetRelation("trust", "Trust a single peer. It gets credit, and its public lessons reach your agents.", "trusted"),
             SetRelation("block", "Reject a peer's connections and records.", "blocked"),
@@ -156,6 +157,26 @@ internal static class CircleCommand
         );
     }
 
+    private static Command Review()
+    {
+        var name = Name();
+        var value = new Argument<string>("VALUE") { Description = "'on' or 'off'. A new circle starts with 'off'." }.AcceptOnlyFromAmong("on", "off");
+        return new Command("review", "Require an admin's approval before a lesson reaches the circle's agents.") { name, value }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "circle.configure",
+                    new JsonObject { ["name"] = parsed.GetValue(name), ["reviewLessons"] = parsed.GetValue(value) == "on" },
+                    ct
+                ),
+            circle =>
+                Print.Lines(
+                    circle!["reviewLessons"]!.GetValue<bool>()
+                        ? $"New lessons in '{circle["name"]}' now need an admin's approval. To see them, run: hyperspace lessons list --status pending"
+                        : $"New lessons in '{circle["name"]}' now reach agents without review."
+                )
+        );
+    }
+
     private static Command SetRelation(string command, string description, string relation)
     {
         var peer = new Argument<string?>("PEER")
@@ -182,7 +203,7 @@ internal static class CircleCommand
             return;
         }
 
-        Print.Table(circles, ["name", "role", "members", "isDefault", "shareResults", "folders"]);
+        Print.Table(circles, ["name", "role", "members", "isDefault", "shareResults", "reviewLessons", "folders"]);
     }
 
     private static bool IsDefault(JsonNode? circle) => circle!["isDefault"]!.GetValue<bool>();

@@ -31,6 +31,7 @@ internal static class ClientCommands
             FetchCommand.Create(),
             Session(),
             ChannelCommands.Channel(),
+            LessonsCommand.Create(),
             PlaybookCommand.Create(),
             ImportCommand.Create(),
             .. LearningCommands.All(),

@@ -99,7 +99,7 @@ internal static partial class ImportCommand
                     var taskTypes = previews.Select(run => run.TaskType).Distinct(StringComparer.Ordinal);
                     Console.Out.WriteLine(
                         $"Recorded {previews.Count} runs. To see what was learned, run "
-                            + $"{string.Join(", ", taskTypes.Select(type => $"'hyperspace playbook {type}'"))}."
+                            + $"{string.Join(", ", taskTypes.Select(type => $"'hyperspace lessons list --tag {type}'"))}."
                     );
                 }
                 else if (previews.Count > 0)

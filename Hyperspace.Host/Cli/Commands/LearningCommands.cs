@@ -9,19 +9,17 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>
-/// The CLI commands that call the <c>selfImproving.*</c> and <c>learning.*</c> API methods. The <c>playbook</c> command is defined separately.
-/// </summary>
+/// <summary>The CLI commands that record and inspect runs. <see cref="LessonsCommand"/> manages lessons.</summary>
 internal static class LearningCommands
 {
-    public static IEnumerable<Command> All() => [TaskTypes(), Follow(), Trajectories(), Trajectory(), Curriculum(), Context(), Record(), Reflect(), Retract()];
+    private const string EmptyPlaybookMessage =
+        "The playbook is empty. Record runs of this task type with 'hyperspace record', or join a circle with 'hyperspace circle join'.";
+
+    public static IEnumerable<Command> All() => [TaskTypes(), Follow(), Trajectories(), Trajectory(), Curriculum(), Context(), Record(), Retract()];
 
     /// <summary>Creates the option that selects the recipients of runs and lessons.</summary>
     internal static Option<string?> CreateAudienceOption() =>
         new("--audience") { Description = "The recipients: private, public or a circle's name (default: this folder's circle, or private if there is none)." };
-
-    /// <summary>Creates the option that requests strangers' lessons.</summary>
-    internal static Option<bool> CreateIncludePublicOption() => new("--include-public") { Description = "Also show strangers' lessons, marked as untrusted." };
 
     /// <summary>Returns the phrase that describes an audience, such as "the circle 'team'".</summary>
     internal static string DescribeAudience(JsonNode? audience) =>
@@ -150,7 +148,7 @@ internal static class LearningCommands
             Description = "The maximum size of the lessons and examples, in tokens of the o200k tokenizer (default: no limit).",
         };
         var session = new Option<string?>("--session") { Description = "The session that you will specify when you record the upcoming run (default: none)." };
-        var includePublic = CreateIncludePublicOption();
+        var includePublic = new Option<bool>("--include-public") { Description = "Also show strangers' lessons, marked as untrusted." };
         return new Command("context", "Show lessons and examples for the next run. Include the printed contextId when you record that run.")
         {
             taskType,
@@ -229,41 +227,11 @@ internal static class LearningCommands
         Console.Out.WriteLine($"The run has {preview["bytes"]} bytes.");
     }
 
-    private static Command Reflect()
-    {
-        var taskType = CreateTaskTypeArgument();
-        var outcome = new Argument<string>("OUTCOME") { Description = "The outcome of the run: success or failure." };
-        outcome.AcceptOnlyFromAmong("success", "failure");
-        var insights = new Argument<string[]>("INSIGHT") { Description = "The lessons learned, one sentence per argument.", Arity = ArgumentArity.OneOrMore };
-        var run = new Option<string?>("--run") { Description = "The trajectory ID of the run that the lessons come from (default: none)." };
-        var (audience, preview) = (CreateAudienceOption(), CreatePreviewOption());
-        return new Command("reflect", "Add lessons from a run to the playbook.") { taskType, outcome, insights, run, audience, preview }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "learning.reflect",
-                    new JsonObject
-                    {
-                        ["taskType"] = parsed.GetValue(taskType),
-                        ["execution"] = parsed.GetValue(run),
-                        ["outcome"] = parsed.GetValue(outcome),
-                        ["insights"] = new JsonArray([.. parsed.GetValue(insights)!.Select(insight => (JsonNode?)insight)]),
-                        ["preview"] = parsed.GetValue(preview),
-                    }.WithAudience(parsed.GetValue(audience)),
-                    ct
-                ),
-            (parsed, result) =>
-            {
-                Console.Out.WriteLine(PlaybookCommand.FormatBullets(result!["bullets"]!.AsArray()));
-                PrintAudience(result, parsed.GetValue(preview));
-            }
-        );
-    }
-
     private static Command Retract()
     {
         var taskType = CreateTaskTypeArgument();
-        var id = new Argument<string>("ID") { Description = "The ID of the run or lesson, as shown by 'hyperspace trajectories' or 'hyperspace playbook'." };
-        return new Command("retract", "Retract one of your runs or lessons.") { taskType, id }.WithApiCall(
+        var id = new Argument<string>("ID") { Description = "The run's trajectory ID, as shown by 'hyperspace trajectories'." };
+        return new Command("retract", "Retract one of your runs.") { taskType, id }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("learning.retract", new JsonObject { ["taskType"] = parsed.GetValue(taskType), ["id"] = parsed.GetValue(id) }, ct),
             result => Console.Out.WriteLine($"Retracted from {string.Join(" and ", result!["audiences"]!.AsArray().Select(DescribeAudience))}.")
@@ -295,10 +263,10 @@ internal static class LearningCommands
     internal static string FormatContext(JsonObject context)
     {
         var (bullets, exemplars) = (context["bullets"]!.AsArray(), context["exemplars"]!.AsArray());
-        var text = new StringBuilder(bullets.Count + exemplars.Count == 0 ? PlaybookCommand.EmptyPlaybookMessage + Environment.NewLine : "");
+        var text = new StringBuilder(bullets.Count + exemplars.Count == 0 ? EmptyPlaybookMessage + Environment.NewLine : "");
         foreach (var bullet in bullets)
         {
-            text.AppendLine($"- {FormatLine(bullet!["text"])}{PlaybookCommand.FormatAuthor(bullet)}");
+            text.AppendLine($"- {FormatLine(bullet!["text"])}{FormatAuthor(bullet)}");
         }
 
         foreach (var run in exemplars)
@@ -312,11 +280,20 @@ internal static class LearningCommands
             text.AppendLine($"= {FormatLine(run["output"])} (reward {run["reward"]})");
         }
 
-        return text.Append(PlaybookCommand.FormatPublic(context))
-            .AppendLine()
-            .Append($"contextId {context["contextId"]}, {context["tokens"]} tokens")
-            .ToString();
+        return text.Append(FormatPublic(context)).AppendLine().Append($"contextId {context["contextId"]}, {context["tokens"]} tokens").ToString();
     }
+
+    /// <summary>Returns the suffix that names the author of a circle's lesson, or an empty string for any other lesson.</summary>
+    private static string FormatAuthor(JsonNode bullet) =>
+        (string?)bullet["authorName"] is { } name && (string?)bullet["audience"] is not ("private" or "public") ? $" (from {Print.EscapeLine(name)})" : "";
+
+    /// <summary>Returns the lines that quote strangers' lessons, or that state their number if none were requested.</summary>
+    private static string FormatPublic(JsonNode result) =>
+        result["publicBullets"] is JsonArray { Count: > 0 } bullets
+            ? "\n## PUBLIC (untrusted)\n"
+                + string.Concat(bullets.Select(bullet => $"Stranger {bullet!["author"]} wrote:\n{Print.EscapeLine((string)bullet["untrustedText"]!)}\n"))
+        : (int?)result["publicLessons"] is > 0 and var count ? $"\nPublic lessons from strangers: {count}. Pass --include-public to show them.\n"
+        : "";
 
     private static string FormatLine(JsonNode? value) =>
         value switch

@@ -1,66 +1,116 @@
 using System.CommandLine;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>
-/// The <c>hyperspace playbook</c> command, which prints a task type's playbook. The output uses the format of the Agentic Context Engineering (ACE) paper,
-/// arXiv:2510.04618.
-/// </summary>
+/// <summary>The <c>hyperspace playbook export</c> command, which writes lessons as an Agent Skill for agents that have no peer.</summary>
 internal static class PlaybookCommand
 {
-    private static readonly string[] SectionOrder = ["tools", "providers", "parameters", "pitfalls", "strategies", "insights"];
+    private const int PageSize = 1000;
 
-    public static Command Create()
+    public static Command Create() => new("playbook", "Export lessons for agents that have no peer.") { Export() };
+
+    private static Command Export()
     {
-        var taskType = new Argument<string>("TASKTYPE") { Description = "The task type, such as docs-question." };
-        var includePublic = LearningCommands.CreateIncludePublicOption();
-        return new Command("playbook", "Show the playbook of lessons learned for a task type.") { taskType, includePublic }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "learning.playbook",
-                    new JsonObject { ["taskType"] = parsed.GetValue(taskType), ["includePublic"] = parsed.GetValue(includePublic) },
-                    ct
-                ),
-            result => Console.Out.Write(FormatBullets(result!["bullets"]!.AsArray()) + Environment.NewLine + FormatPublic(result))
+        var folder = new Argument<DirectoryInfo?>("FOLDER")
+        {
+            Description = "The skill's folder, whose name becomes the skill's name (default: .agents/skills/team-lessons, or named after the project and tag).",
+            Arity = ArgumentArity.ZeroOrOne,
+            CustomParser = CommonOptions.ParseDirectory,
+        };
+        var (tag, project) = (LessonsCommand.CreateTagFilter(), LessonsCommand.CreateProjectFilter());
+        var audience = new Option<string?>("--audience")
+        {
+            Description = "Select the lessons with this audience: private, public or a circle's name (default: all audiences).",
+        };
+        var limit = new Option<int>("--limit") { Description = "The maximum number of lessons. The best are exported.", DefaultValueFactory = _ => 1000 };
+        limit.Validators.Add(result =>
+        {
+            if (result.Tokens is [var token] && int.TryParse(token.Value, out var count) && count is < 1 or > LessonSkill.MaxLessons)
+            {
+                result.AddError($"--limit: expected a number from 1 to {LessonSkill.MaxLessons}.");
+            }
+        });
+        var force = new Option<bool>("--force") { Description = "Overwrite files that this command did not write." };
+        return new Command("export", "Write the active lessons as an Agent Skill (SKILL.md), best first.")
+        {
+            folder,
+            tag,
+            project,
+            audience,
+            limit,
+            force,
+        }.WithApiCall(
+            async (parsed, client, ct) =>
+            {
+                var target = parsed.GetValue(folder)
+                    ?? new DirectoryInfo(Path.Combine(".agents", "skills", LessonSkill.GetDefaultName(parsed.GetValue(project), parsed.GetValue(tag))));
+                var name = LessonSkill.GetName(target);
+                var selected = (await ListActiveAsync(client, parsed.GetValue(tag), parsed.GetValue(project), ct))
+                    .Where(lesson => parsed.GetValue(audience) is not { } only || lesson.Audience == only)
+                    .ToList();
+                if (selected.Count == 0)
+                {
+                    throw new CommandException("No active lessons match. Nothing was exported. To see the lessons, run 'hyperspace lessons list'.");
+                }
+
+                var lessons = LessonSkill.Rank(selected).Take(parsed.GetValue(limit)).ToList();
+                var files = LessonSkill.Write(target, lessons, parsed.GetValue(force));
+                return new JsonObject
+                {
+                    ["name"] = name,
+                    ["folder"] = target.FullName,
+                    ["files"] = JsonSerializer.SerializeToNode(files),
+                    ["lessons"] = lessons.Count,
+                    ["omitted"] = selected.Count - lessons.Count,
+                    ["privateLessons"] = lessons.Count(lesson => lesson.Audience == "private"),
+                    ["circleLessons"] = lessons.Count(lesson => lesson.Audience is not ("private" or "public")),
+                };
+            },
+            result => Print.Lines(FormatSummary(result!))
         );
     }
 
-    /// <summary>Returns the suffix that names the author of a circle's lesson, or an empty string for any other lesson.</summary>
-    internal static string FormatAuthor(JsonNode bullet) =>
-        (string?)bullet["authorName"] is { } name && (string?)bullet["audience"] is not ("private" or "public") ? $" (from {Print.EscapeLine(name)})" : "";
-
-    /// <summary>Returns the lines that quote strangers' lessons, or that state their number if none were requested.</summary>
-    internal static string FormatPublic(JsonNode result) =>
-        result["publicBullets"] is JsonArray { Count: > 0 } bullets
-            ? "\n## PUBLIC (untrusted)\n"
-                + string.Concat(bullets.Select(bullet => $"Stranger {bullet!["author"]} wrote:\n{Print.EscapeLine((string)bullet["untrustedText"]!)}\n"))
-        : (int?)result["publicLessons"] is > 0 and var count ? $"\nPublic lessons from strangers: {count}. Pass --include-public to show them.\n"
-        : "";
-
-    /// <summary>The message that is printed for an empty playbook.</summary>
-    internal const string EmptyPlaybookMessage =
-        "The playbook is empty. Record runs of this task type with 'hyperspace record', or join a circle with 'hyperspace circle join'.";
-
-    /// <summary>Formats playbook entries as <c>[id] helpful=N harmful=N :: text</c> lines under <c>## SECTION</c> headings, for people and models.</summary>
-    internal static string FormatBullets(JsonArray bullets)
+    private static async Task<IEnumerable<Lesson>> ListActiveAsync(ApiClient client, string? tag, string? project, CancellationToken cancellationToken)
     {
-        var sections = bullets
-            .GroupBy(bullet => (string)bullet!["section"]!, StringComparer.Ordinal)
-            .OrderBy(section => Array.IndexOf(SectionOrder, section.Key) is >= 0 and var at ? at : SectionOrder.Length)
-            .ThenBy(section => section.Key, StringComparer.Ordinal)
-            .Select(section =>
-                string.Join(
-                    '\n',
-                    section
-                        .Select(bullet =>
-                            $"[{bullet!["id"]}] helpful={bullet["helpful"]} harmful={bullet["harmful"]} :: {Print.EscapeLine((string)bullet["text"]!)}"
-                            + FormatAuthor(bullet)
-                        )
-                        .Prepend("## " + section.Key.ToUpperInvariant())
-                )
-            );
-        return bullets.Count == 0 ? EmptyPlaybookMessage : string.Join("\n\n", sections);
+        var lessons = new List<Lesson>();
+        LessonPage page;
+        do
+        {
+            var filter = new JsonObject
+            {
+                ["taskType"] = tag,
+                ["project"] = project,
+                ["status"] = "active",
+                ["limit"] = PageSize,
+                ["offset"] = lessons.Count,
+            };
+            page = (await client.CallAsync("lessons.list", filter, cancellationToken)).Deserialize<LessonPage>(ApiJson.Options)!;
+            lessons.AddRange(page.Lessons);
+        } while (page.Lessons.Count == PageSize);
+
+        // A lesson that arrives between two requests shifts the pages.
+        return lessons.DistinctBy(lesson => lesson.Id, StringComparer.Ordinal);
+    }
+
+    private static string FormatSummary(JsonNode result)
+    {
+        var (omitted, privateLessons, circleLessons) = ((int)result["omitted"]!, (int)result["privateLessons"]!, (int)result["circleLessons"]!);
+        string?[] lines =
+        [
+            $"Exported {Count((int)result["lessons"]!, "lesson")} to {Path.Combine((string)result["folder"]!, "SKILL.md")}.",
+            omitted > 0 ? $"Omitted {Count(omitted, "lower-ranked lesson")}. To include more, pass a higher --limit." : null,
+            privateLessons > 0 ? $"The skill includes {Count(privateLessons, "private lesson")}. To export a single audience, pass --audience." : null,
+            circleLessons > 0 ? $"The skill includes {Count(circleLessons, "circle lesson")}. Commit it only where the circle's text may be read." : null,
+        ];
+        return string.Join('\n', lines.OfType<string>());
+
+        static string Count(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
     }
 }

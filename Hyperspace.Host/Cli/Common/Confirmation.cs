@@ -1,10 +1,12 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Asks for confirmation before a command irreversibly deletes data in bulk.</summary>
+/// <summary>Asks for confirmation before a command irreversibly deletes data in bulk or makes text public.</summary>
 internal static class Confirmation
 {
     /// <summary>Adds a confirmation prompt before a command's existing handler runs. Also adds the <c>--yes</c> option, which skips the prompt.</summary>
@@ -20,7 +22,7 @@ internal static class Confirmation
             {
                 if (!parsed.GetValue(yes) && describeData(parsed) is { } data)
                 {
-                    await ConfirmAsync(data, cancellationToken);
+                    await ConfirmAsync($"Permanently delete {Print.EscapeLine(data)}?", "Nothing was deleted.", $"delete {data}", cancellationToken);
                 }
 
                 return await delete.InvokeAsync(parsed, cancellationToken);
@@ -28,20 +30,56 @@ internal static class Confirmation
         );
     }
 
-    private static async Task ConfirmAsync(string data, CancellationToken cancellationToken)
+    /// <summary>
+    /// Shows the data that a command's existing handler would make public, and asks for confirmation. Also adds the <c>--yes</c> option, which skips the
+    /// prompt, and the <c>--preview</c> option, which only shows the data.
+    /// </summary>
+    /// <param name="command">A command that already has a handler.</param>
+    /// <param name="describeData">A function that returns the fields to be shared. The field <c>audience</c> names the recipients.</param>
+    public static Command WithSharingPreview(this Command command, Func<ParseResult, ApiClient, CancellationToken, Task<JsonObject>> describeData)
+    {
+        var preview = new Option<bool>("--preview") { Description = "Show the data that would be shared and its recipients, without sharing anything." };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Make the data public without asking for confirmation." };
+        command.Options.Add(preview);
+        command.Options.Add(yes);
+        var share = (AsynchronousCommandLineAction)command.Action!;
+        return command.WithHandler(
+            async (parsed, cancellationToken) =>
+            {
+                using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
+                var data = await describeData(parsed, client, cancellationToken);
+                if (parsed.GetValue(preview))
+                {
+                    Print.Fields(data, parsed.GetValue(CommonOptions.Json));
+                    return 0;
+                }
+
+                if (!parsed.GetValue(yes) && (string?)data["audience"] == "public")
+                {
+                    // The preview goes to stderr with the prompt, so that it is visible when stdout is redirected.
+                    Print.Fields(data, Console.Error);
+                    await ConfirmAsync("Anyone can read public data and keep a copy. Publish?", "Nothing was published.", "publish", cancellationToken);
+                }
+
+                return await share.InvokeAsync(parsed, cancellationToken);
+            }
+        );
+    }
+
+    private static async Task ConfirmAsync(string question, string outcome, string action, CancellationToken cancellationToken)
     {
         if (Console.IsInputRedirected || Console.IsErrorRedirected)
         {
-            throw CommandException.Usage($"Cannot ask for confirmation without a terminal. Nothing was deleted. Pass --yes to delete {data}.");
+            throw CommandException.Usage($"Cannot ask for confirmation without a terminal. {outcome} Pass --yes to {action}.");
         }
 
-        await Console.Error.WriteAsync($"Permanently delete {Print.EscapeLine(data)}? [y/N] ");
+        await Console.Error.WriteAsync($"{question} [y/N] ");
 
         // Console reads ignore cancellation. Read on another thread, so that Ctrl-C exits immediately.
         var answer = await Task.Run(Console.ReadLine, cancellationToken).WaitAsync(cancellationToken);
         if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes"))
         {
-            throw new CommandException("Canceled. Nothing was deleted.");
+            throw new CommandException($"Canceled. {outcome}");
         }
     }
 }

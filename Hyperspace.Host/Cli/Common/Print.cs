@@ -32,13 +32,16 @@ internal static class Print
     /// <summary>
     /// Prints an object as a list of fields, with dotted names for nested fields. Lines are never wrapped, so that IDs and addresses can be copied.
     /// </summary>
-    public static void Fields(JsonNode? node)
+    public static void Fields(JsonNode? node) => Fields(node, Console.Out);
+
+    /// <summary>Writes an object as a list of fields.</summary>
+    public static void Fields(JsonNode? node, TextWriter writer)
     {
         var fields = Flatten("", node!.AsObject()).ToList();
         var width = fields.Max(f => f.Name.Length);
         foreach (var (name, value) in fields)
         {
-            Console.Out.WriteLine($"{name.PadRight(width)}  {PeerNames.Annotate(value)}");
+            writer.WriteLine($"{name.PadRight(width)}  {PeerNames.Annotate(value)}");
         }
     }
 

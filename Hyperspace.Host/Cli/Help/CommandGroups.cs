@@ -14,7 +14,7 @@ internal static class CommandGroups
         ("Tools", ["discover", "invoke", "tools", "matrix"]),
         (
             "Memory and learning",
-            ["memory", "learn", "task-types", "follow", "context", "record", "reflect", "retract", "playbook", "trajectories", "trajectory", "curriculum"]
+            ["lessons", "playbook", "memory", "learn", "task-types", "follow", "context", "record", "retract", "trajectories", "trajectory", "curriculum"]
         ),
         ("Tasks", ["task"]),
         ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger"]),

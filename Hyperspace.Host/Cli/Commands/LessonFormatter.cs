@@ -1,0 +1,125 @@
+using System.Globalization;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>Formats lessons for the terminal and for exported skills. Text from other peers is escaped, so that it stays on its line.</summary>
+internal static class LessonFormatter
+{
+    private const int ShortIdLength = 8;
+    private const int ShortPeerIdLength = 6;
+
+    /// <summary>Returns the prefix of an ID that the commands print and accept.</summary>
+    public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
+
+    /// <summary>Formats a lesson as two lines: its short ID and text, then its origin and evidence.</summary>
+    public static string Format(Lesson lesson) => FormatItem(Shorten(lesson.Id), lesson.Text, DescribeWithAudience(lesson));
+
+    /// <summary>Formats a page of lessons, and names the offset of the next page if there is one.</summary>
+    public static string FormatPage(LessonPage page, int offset)
+    {
+        var end = offset + page.Lessons.Count;
+        var more = end < page.Total ? $"\n\nShowing {offset + 1}-{end} of {page.Total} lessons. For the next page, pass --offset {end}." : "";
+        return page.Lessons.Count == 0
+            ? "No lessons found. To record one, run 'hyperspace lessons add TEXT'."
+            : string.Join('\n', page.Lessons.Select(Format)) + more;
+    }
+
+    /// <summary>Formats the lessons, runs and notes that match a query.</summary>
+    public static string FormatMatches(IReadOnlyList<RecalledItem> items) =>
+        items.Count == 0 ? "Nothing relevant was found." : string.Join('\n', items.Select(FormatMatch));
+
+    /// <summary>Formats all fields of a lesson, followed by one line for each peer that used the lesson.</summary>
+    public static string FormatDetails(Lesson lesson)
+    {
+        (string Name, string? Value)[] fields =
+        [
+            ("id", lesson.Id),
+            ("author", lesson.AuthorName is { } name ? $"{name} ({lesson.Author})" : lesson.Author),
+            ("date", FormatDate(lesson.CreatedAt)),
+            ("project", lesson.Project),
+            ("tag", lesson.TaskType),
+            ("audience", lesson.Audience),
+            ("status", DescribeStatus(lesson) ?? lesson.Status),
+            ("source", lesson.Generated ? "generated from runs" : null),
+            ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + (lesson.ToolChanged ? " (changed since)" : "")),
+        ];
+        var ratings = lesson.Ratings.Select(rating => Print.EscapeLine($"  {rating.Name ?? rating.PeerId}: {DescribeCounts(rating.Helpful, rating.Wrong)}"));
+        return string.Join(
+            '\n',
+            [
+                Print.EscapeLine(lesson.Text),
+                "",
+                .. fields.Where(field => field.Value is not null).Select(field => $"{field.Name, -10}{Print.EscapeLine(field.Value!)}"),
+                "",
+                lesson.Ratings.Count == 0 ? "No peer has reported using this lesson." : "Used by:",
+                .. ratings,
+            ]
+        );
+    }
+
+    /// <summary>Returns a lesson's author, date, project, tag and evidence as unescaped phrases. A phrase that does not apply is null.</summary>
+    public static IEnumerable<string?> Describe(Lesson lesson) =>
+        [
+            NameAuthor(lesson.Author, lesson.AuthorName),
+            FormatDate(lesson.CreatedAt),
+            lesson.Project is null ? null : $"project {lesson.Project}",
+            lesson.TaskType == "general" ? null : $"tag {lesson.TaskType}",
+            lesson.Generated ? "generated from runs" : null,
+            DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
+            lesson.ToolChanged ? "the tool has changed since" : null,
+            DescribeStatus(lesson),
+        ];
+
+    /// <summary>Joins phrases into one escaped line.</summary>
+    public static string Join(IEnumerable<string?> phrases) => Print.EscapeLine(string.Join(", ", phrases.OfType<string>()));
+
+    /// <summary>Returns the number of times that a lesson helped. The sum is a double, because other peers choose the counts and could overflow it.</summary>
+    public static double CountHelpful(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Helpful);
+
+    /// <summary>Returns the number of times that a lesson was wrong.</summary>
+    public static double CountWrong(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Wrong);
+
+    private static IEnumerable<string?> DescribeWithAudience(Lesson lesson) =>
+        Describe(lesson).Append(lesson.Audience is "private" or "public" ? lesson.Audience : $"circle {lesson.Audience}");
+
+    private static string FormatMatch(RecalledItem item)
+    {
+        var origin = item.Lesson is { } lesson
+            ? DescribeWithAudience(lesson)
+            :
+            [
+                $"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}",
+                FormatDate(item.CreatedAt),
+                item.Project is null ? null : $"project {item.Project}",
+            ];
+        return FormatItem(
+            item.ShortId,
+            item.Text,
+            [.. origin, item.Confirmations > 0 ? $"confirmed {item.Confirmations}x" : null, item.OtherProject ? "from another repository" : null]
+        );
+    }
+
+    private static string FormatItem(string id, string text, IEnumerable<string?> phrases) =>
+        $"{id}  {Print.EscapeLine(text)}\n{new string(' ', id.Length)}  {Join(phrases)}";
+
+    private static string DescribeCounts(double helpful, double wrong) =>
+        (helpful, wrong) switch
+        {
+            (0, 0) => "not rated",
+            (_, 0) => $"helped {helpful}x",
+            (0, _) => $"wrong {wrong}x",
+            _ => $"helped {helpful}x, wrong {wrong}x",
+        };
+
+    private static string? DescribeStatus(Lesson lesson) =>
+        lesson.ReplacedBy is { } replacement ? $"replaced by {Shorten(replacement)}"
+        : lesson.Status == "pending" ? "awaiting review"
+        : null;
+
+    // All peer IDs share a prefix, so the end identifies the peer.
+    private static string NameAuthor(string peerId, string? name) => name ?? $"peer …{peerId[^Math.Min(peerId.Length, ShortPeerIdLength)..]}";
+
+    private static string FormatDate(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+}

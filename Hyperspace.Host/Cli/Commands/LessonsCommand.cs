@@ -1,0 +1,255 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace lessons</c> command, which browses, searches, corrects, publishes and reviews lessons.</summary>
+internal static class LessonsCommand
+{
+    private const string Public = "public";
+
+    public static Command Create() =>
+        new("lessons", "Browse, search, correct, publish and review lessons.")
+        {
+            List(),
+            Search(),
+            Show(),
+            Add(),
+            Edit(),
+            Delete(),
+            Publish(),
+            Rate(),
+            Review("approve", "Approve a pending lesson, so that the circle's agents receive it. Requires an admin.", approve: true),
+            Review("reject", "Reject a pending lesson. Requires an admin.", approve: false),
+        };
+
+    /// <summary>Creates the option that selects lessons by tag.</summary>
+    internal static Option<string?> CreateTagFilter() => new("--tag") { Description = "Select the lessons with this tag (default: all tags)." };
+
+    /// <summary>Creates the option that selects lessons by repository.</summary>
+    internal static Option<string?> CreateProjectFilter() =>
+        new("--project") { Description = "Select the lessons from the repository with this name (default: all repositories)." };
+
+    private static Argument<string> CreateIdArgument() => new("ID") { Description = "The lesson's ID, or at least its first 6 characters." };
+
+    private static Command List()
+    {
+        var (tag, project) = (CreateTagFilter(), CreateProjectFilter());
+        var status = new Option<string?>("--status") { Description = "Select the lessons with this status (default: all statuses)." };
+        status.AcceptOnlyFromAmong("active", "pending", "replaced");
+        var limit = new Option<int>("--limit") { Description = "The maximum number of lessons.", DefaultValueFactory = _ => 20 };
+        var offset = new Option<int>("--offset") { Description = "The number of lessons to skip.", DefaultValueFactory = _ => 0 };
+        return new Command("list", "List lessons, newest first.") { tag, project, status, limit, offset }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "lessons.list",
+                    new JsonObject
+                    {
+                        ["taskType"] = parsed.GetValue(tag),
+                        ["project"] = parsed.GetValue(project),
+                        ["status"] = parsed.GetValue(status),
+                        ["limit"] = parsed.GetValue(limit),
+                        ["offset"] = parsed.GetValue(offset),
+                    },
+                    ct
+                ),
+            (parsed, page) => Console.Out.WriteLine(LessonFormatter.FormatPage(Read<LessonPage>(page), parsed.GetValue(offset)))
+        );
+    }
+
+    private static Command Search()
+    {
+        var query = new Argument<string>("QUERY") { Description = "A task description or an error message." };
+        var tag = new Option<string?>("--tag") { Description = "Prefer the lessons with this tag (default: none)." };
+        var all = new Option<bool>("--all") { Description = "Also search runs and notes, as your agents do." };
+        var tokens = new Option<int>("--tokens") { Description = "The maximum size of the results, in tokens.", DefaultValueFactory = _ => 1000 };
+        return new Command("search", "Search lessons, best match first. The query stays on this machine.") { query, tag, all, tokens }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "learning.recall",
+                    new JsonObject
+                    {
+                        ["query"] = parsed.GetValue(query),
+                        ["taskType"] = parsed.GetValue(tag),
+                        ["folder"] = Environment.CurrentDirectory,
+                        ["tokenBudget"] = parsed.GetValue(tokens),
+                        ["kinds"] = parsed.GetValue(all) ? null : new JsonArray("lesson"),
+                    },
+                    ct
+                ),
+            items => Console.Out.WriteLine(LessonFormatter.FormatMatches(Read<IReadOnlyList<RecalledItem>>(items)))
+        );
+    }
+
+    private static Command Show()
+    {
+        var id = CreateIdArgument();
+        return new Command("show", "Show a lesson, the peers that used it and their ratings.") { id }.WithApiCall(
+            (parsed, client, ct) => GetAsync(client, parsed.GetValue(id), ct),
+            lesson => Console.Out.WriteLine(LessonFormatter.FormatDetails(Read<Lesson>(lesson)))
+        );
+    }
+
+    private static Command Add()
+    {
+        var text = new Argument<string>("TEXT") { Description = "The lesson, in one or two sentences. Name the situation or the error, and the fix." };
+        var tag = new Option<string?>("--tag") { Description = "A tag, such as ci-fix (default: general)." };
+        var tools = new Option<string[]>("--tool") { Description = "The ID of a tool that the lesson is about. Can be repeated (default: none)." };
+        var audience = LearningCommands.CreateAudienceOption();
+        return new Command("add", "Record a lesson. Asks for confirmation if the lesson would become public.") { text, tag, tools, audience }
+            .WithApiCall(
+                (parsed, client, ct) =>
+                    client.CallAsync(
+                        "lessons.add",
+                        new JsonObject
+                        {
+                            ["text"] = parsed.GetValue(text),
+                            ["taskType"] = parsed.GetValue(tag),
+                            ["tools"] = new JsonArray([.. (parsed.GetValue(tools) ?? []).Select(tool => (JsonNode?)tool)]),
+                        }.WithAudience(parsed.GetValue(audience)),
+                        ct
+                    ),
+                PrintSaved
+            )
+            .WithSharingPreview(
+                (parsed, client, ct) =>
+                    PreviewTextAsync(client, parsed.GetValue(text)!, parsed.GetValue(tag) ?? "general", parsed.GetValue(tools), parsed.GetValue(audience), ct)
+            );
+    }
+
+    private static Command Edit()
+    {
+        var id = CreateIdArgument();
+        var text = new Argument<string>("TEXT") { Description = "The corrected lesson." };
+        return new Command("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.") { id, text }
+            .WithApiCall(
+                async (parsed, client, ct) =>
+                {
+                    var old = Read<Lesson>(await GetAsync(client, parsed.GetValue(id), ct));
+                    var correction = new JsonObject
+                    {
+                        ["text"] = parsed.GetValue(text),
+                        ["replaces"] = old.Id,
+                        ["tools"] = JsonSerializer.SerializeToNode(old.Tools),
+                    };
+                    return await client.CallAsync("lessons.add", correction, ct);
+                },
+                PrintSaved
+            )
+            .WithSharingPreview(
+                async (parsed, client, ct) =>
+                {
+                    var old = Read<Lesson>(await GetAsync(client, parsed.GetValue(id), ct));
+                    return await PreviewTextAsync(client, parsed.GetValue(text)!, old.TaskType, old.Tools, old.Audience, ct);
+                }
+            );
+    }
+
+    private static Command Delete()
+    {
+        var id = CreateIdArgument();
+        return new Command("delete", "Retract your own lesson from its audience, or hide another peer's lesson on this peer.") { id }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("lessons.delete", new JsonObject { ["id"] = parsed.GetValue(id) }, ct),
+            result =>
+                Console.Out.WriteLine(
+                    result!["audiences"]!.AsArray().Where(audience => (string?)audience != "private").ToList() is { Count: > 0 } audiences
+                        ? $"Retracted the lesson from {string.Join(" and ", audiences.Select(LearningCommands.DescribeAudience))}."
+                        : "Deleted the lesson on this peer."
+                )
+        );
+    }
+
+    private static Command Publish()
+    {
+        var id = CreateIdArgument();
+        var audience = new Option<string>("--audience") { Description = "The recipients: public or a circle's name.", DefaultValueFactory = _ => Public };
+        return new Command("publish", "Send your lesson to the public or to a circle. Asks for confirmation before it becomes public.") { id, audience }
+            .WithApiCall(
+                (parsed, client, ct) =>
+                    client.CallAsync("lessons.publish", new JsonObject { ["id"] = parsed.GetValue(id), ["audience"] = parsed.GetValue(audience) }, ct),
+                (parsed, lesson) =>
+                    Console.Out.WriteLine(
+                        $"Sent lesson {LessonFormatter.Shorten(Read<Lesson>(lesson).Id)} to {LearningCommands.DescribeAudience(parsed.GetValue(audience))}."
+                    )
+            )
+            .WithSharingPreview(
+                async (parsed, client, ct) =>
+                {
+                    var lesson = Read<Lesson>(await GetAsync(client, parsed.GetValue(id), ct));
+                    return ToPreview(lesson.Text, lesson.TaskType, lesson.Tools, parsed.GetValue(audience)!);
+                }
+            );
+    }
+
+    private static Command Rate()
+    {
+        var id = CreateIdArgument();
+        var rating = new Argument<string>("RATING") { Description = "'helpful' or 'wrong'." }.AcceptOnlyFromAmong("helpful", "wrong");
+        return new Command("rate", "Report that a lesson helped or was wrong. The rating goes to the lesson's audience.") { id, rating }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("lessons.rate", new JsonObject { ["id"] = parsed.GetValue(id), ["rating"] = parsed.GetValue(rating) }, ct),
+            lesson => Console.Out.WriteLine(LessonFormatter.Format(Read<Lesson>(lesson)))
+        );
+    }
+
+    private static Command Review(string name, string description, bool approve)
+    {
+        var id = CreateIdArgument();
+        return new Command(name, description) { id }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("lessons.review", new JsonObject { ["id"] = parsed.GetValue(id), ["approve"] = approve }, ct),
+            review =>
+                Console.Out.WriteLine(
+                    $"{(approve ? "Approved" : "Rejected")} lesson {LessonFormatter.Shorten((string)review!["id"]!)} "
+                        + $"for {LearningCommands.DescribeAudience(review["audience"])}."
+                )
+        );
+    }
+
+    private static Task<JsonNode?> GetAsync(ApiClient client, string? id, CancellationToken cancellationToken) =>
+        client.CallAsync("lessons.get", new JsonObject { ["id"] = id }, cancellationToken);
+
+    // Only the peer knows the redacted text and the default audience, which is the public under --share public.
+    private static async Task<JsonObject> PreviewTextAsync(
+        ApiClient client,
+        string text,
+        string tag,
+        IReadOnlyList<string>? tools,
+        string? audience,
+        CancellationToken cancellationToken
+    )
+    {
+        var request = new JsonObject
+        {
+            ["outcome"] = "success",
+            ["insights"] = new JsonArray(text),
+            ["preview"] = true,
+        };
+        var preview = Read<RecordedLessons>(await client.CallAsync("learning.reflect", request.WithAudience(audience), cancellationToken));
+        return ToPreview(string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)), tag, tools, preview.Audience);
+    }
+
+    private static JsonObject ToPreview(string text, string tag, IReadOnlyList<string>? tools, string audience) =>
+        new()
+        {
+            ["text"] = text,
+            ["tag"] = tag,
+            ["tools"] = tools is { Count: > 0 } ? JsonSerializer.SerializeToNode(tools) : null,
+            ["audience"] = audience,
+        };
+
+    private static void PrintSaved(JsonNode? result)
+    {
+        var lesson = Read<Lesson>(result);
+        Console.Out.WriteLine(LessonFormatter.Format(lesson));
+        Console.Out.WriteLine(
+            $"Audience: {LearningCommands.DescribeAudience(lesson.Audience)}."
+                + (lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "")
+        );
+    }
+
+    private static T Read<T>(JsonNode? result) => result.Deserialize<T>(ApiJson.Options)!;
+}

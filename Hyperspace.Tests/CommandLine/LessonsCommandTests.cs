@@ -1,0 +1,75 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Tests.Host;
+
+namespace Hyperspace.Tests.CommandLine;
+
+/// <summary>Tests the lesson commands by running the CLI as a child process. The dashboard's test covers lessons from a second peer.</summary>
+public sealed class LessonsCommandTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
+{
+    [ThoroughFact]
+    public async Task Lesson_is_added_found_corrected_rated_exported_and_deleted_by_its_short_id()
+    {
+        var first = (await RunAsync("lessons", "add", "Put -lzstd first to define zstd_compress.", "--tag", "link", "--audience", "private"))[..8];
+        Assert.StartsWith(first, await RunAsync("lessons", "search", "undefined reference to zstd_compress"), StringComparison.Ordinal);
+
+        var second = (await RunAsync("lessons", "edit", first, "Link C++ with -lzstd after the object files."))[..8];
+        Assert.Contains($"replaced by {second}", await RunAsync("lessons", "list", "--status", "replaced"), StringComparison.Ordinal);
+        await RunAsync("lessons", "rate", second, "helpful");
+        Assert.Matches(@"Used by:\s+\S+: helped 1x", await RunAsync("lessons", "show", second));
+
+        var folder = Path.Combine(peer.DataDirectory, "link-lessons");
+        Assert.Contains("includes 1 private lesson.", await RunAsync("playbook", "export", folder, "--tag", "link"), StringComparison.Ordinal);
+        var exported = (await File.ReadAllLinesAsync(Path.Combine(folder, "SKILL.md"))).Where(line => line.StartsWith("- ", StringComparison.Ordinal));
+        Assert.StartsWith($"- Link C++ with -lzstd after the object files. ({second}", Assert.Single(exported), StringComparison.Ordinal);
+
+        Assert.StartsWith("Deleted the lesson on this peer.", await RunAsync("lessons", "delete", second), StringComparison.Ordinal);
+        Assert.NotNull((await peer.CallAsync("lessons.get", new JsonObject { ["id"] = second }))["error"]);
+    }
+
+    [ThoroughFact]
+    public async Task Nothing_becomes_public_without_confirmation()
+    {
+        var id = await AddAsync("Pin the SDK version.", "private");
+        await AssertUnconfirmedAsync("Pin the SDK version.", "lessons", "publish", id);
+        await AssertUnconfirmedAsync("Mail [redacted:email] first.", "lessons", "add", "Mail jane@example.org first.", "--audience", "public");
+        Assert.Contains("Pin the SDK version.", await RunAsync("lessons", "publish", id, "--preview", "--yes"), StringComparison.Ordinal);
+        Assert.Empty(await ListPublicAsync());
+
+        await RunAsync("lessons", "publish", id, "--yes");
+        await AssertUnconfirmedAsync("Pin the runtime too.", "lessons", "edit", id, "Pin the runtime too.");
+        Assert.Equal(["Pin the SDK version."], await ListPublicAsync());
+    }
+
+    [ThoroughFact]
+    public async Task Circle_review_is_switched_on_and_a_lesson_is_rejected()
+    {
+        await peer.CallAsync("circle.create", new JsonObject { ["name"] = "team" });
+        Assert.Contains("now need an admin's approval", await RunAsync("circle", "review", "team", "on"), StringComparison.Ordinal);
+        var id = await AddAsync("Skip the tests.", "team");
+        Assert.StartsWith($"Rejected lesson {id} for the circle 'team'.", await RunAsync("lessons", "reject", id), StringComparison.Ordinal);
+    }
+
+    private async Task AssertUnconfirmedAsync(string preview, params string[] arguments)
+    {
+        var result = await Cli.RunAsync(null, [.. arguments, "--data", peer.DataDirectory]);
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains(preview, result.Errors, StringComparison.Ordinal);
+        Assert.Contains("Nothing was published. Pass --yes", result.Errors, StringComparison.Ordinal);
+    }
+
+    private async Task<string> AddAsync(string text, string audience) =>
+        ((string)(await peer.CallAsync("lessons.add", new JsonObject { ["text"] = text, ["audience"] = audience }))["result"]!["id"]!)[..8];
+
+    private async Task<IEnumerable<string>> ListPublicAsync() =>
+        (await peer.CallAsync("lessons.list"))["result"]!["lessons"]!
+            .AsArray()
+            .Where(lesson => (string?)lesson!["audience"] == "public")
+            .Select(lesson => (string)lesson!["text"]!);
+
+    private async Task<string> RunAsync(params string[] arguments)
+    {
+        var result = await Cli.RunAsync(null, [.. arguments, "--data", peer.DataDirectory]);
+        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
+        return result.Output;
+    }
+}
