@@ -28,7 +28,7 @@ namespace Hyperspace.Client.Api;
 [Method("selfImproving.recordTrajectory")]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingRecordTrajectory(
-    [MaxLength(64)] string TaskType,
+    string TaskType,
     [MaxLength(256)] IReadOnlyList<RunStep> Steps,
     [Range(0.0, 1.0)] double Reward,
     JsonElement? Input = null,
@@ -62,7 +62,7 @@ public sealed record SelfImprovingRecordTrajectory(
 [Method("selfImproving.preview"), Repeatable]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingPreview(
-    [MaxLength(64)] string TaskType,
+    string TaskType,
     [MaxLength(256)] IReadOnlyList<RunStep> Steps,
     [Range(0.0, 1.0)] double Reward,
     JsonElement? Input = null,
@@ -111,15 +111,14 @@ public sealed record RunStep(
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Limit">The maximum number of goals to return.</param>
 [Method("selfImproving.curriculum"), Repeatable]
-public sealed record SelfImprovingCurriculum([MaxLength(64)] string TaskType, [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<PracticeGoal>>;
+public sealed record SelfImprovingCurriculum(string TaskType, [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<PracticeGoal>>;
 
 /// <summary>Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as untrusted.</summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Input">The task input to find similar runs for.</param>
 /// <param name="Limit">The maximum number of runs to return.</param>
 [Method("selfImproving.query"), Repeatable]
-public sealed record SelfImprovingQuery([MaxLength(64)] string TaskType, JsonElement? Input = null, [Range(1, 100)] int Limit = 10)
-    : IRequest<IReadOnlyList<Run>>;
+public sealed record SelfImprovingQuery(string TaskType, JsonElement? Input = null, [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<Run>>;
 
 /// <summary>
 /// Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true to fetch the complete run from
@@ -129,7 +128,7 @@ public sealed record SelfImprovingQuery([MaxLength(64)] string TaskType, JsonEle
 /// <param name="TrajectoryId">The trajectory ID: 64 lowercase hex digits.</param>
 /// <param name="Full">Whether to fetch the complete run if the stored run is truncated.</param>
 [Method("selfImproving.get"), Repeatable]
-public sealed record SelfImprovingGet([MaxLength(64)] string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false) : IRequest<Run>;
+public sealed record SelfImprovingGet(string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false) : IRequest<Run>;
 
 /// <summary>Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) that were added or reinforced.</summary>
 /// <param name="Outcome">The outcome of the run.</param>
@@ -147,7 +146,7 @@ public sealed record LearningReflect(
     [AllowedValues("success", "failure")] string Outcome,
     [MaxLength(32), MaxItemLength(2048)] IReadOnlyList<string> Insights,
     JsonElement? Execution = null,
-    [MaxLength(64)] string TaskType = "general",
+    string TaskType = "general",
     [MaxLength(64)] string? Audience = null,
     [MaxLength(4096)] string? Folder = null,
     bool Preview = false
@@ -157,7 +156,7 @@ public sealed record LearningReflect(
 /// <param name="TaskType">The task type of the run or lesson.</param>
 /// <param name="Id">The run's trajectory ID, or the lesson's bullet ID.</param>
 [Method("learning.retract")]
-public sealed record LearningRetract([MaxLength(64)] string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
+public sealed record LearningRetract(string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
 
 /// <summary>
 /// Subscribes this peer to a task type's public runs and lessons. Every peer can see the subscription, which persists across restarts. Circle records arrive
@@ -165,7 +164,7 @@ public sealed record LearningRetract([MaxLength(64)] string TaskType, [MaxLength
 /// </summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 [Method("learning.follow"), Repeatable]
-public sealed record LearningFollow([MaxLength(64)] string TaskType) : IRequest<FollowedTaskType>;
+public sealed record LearningFollow(string TaskType) : IRequest<FollowedTaskType>;
 
 /// <summary>Lists the task types that this peer, its circles or its connected peers use. The types that best match the query come first.</summary>
 /// <param name="Query">A natural-language description of the task. If omitted, all task types match.</param>
@@ -179,7 +178,7 @@ public sealed record LearningTaskTypes([MaxLength(2048)] string? Query = null, [
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="IncludePublic">Whether to also return strangers' lessons, in publicBullets.</param>
 [Method("learning.playbook"), Repeatable]
-public sealed record LearningPlaybook([MaxLength(64)] string TaskType, bool IncludePublic = false) : IRequest<PlaybookBullets>;
+public sealed record LearningPlaybook(string TaskType, bool IncludePublic = false) : IRequest<PlaybookBullets>;
 
 /// <summary>
 /// Returns trusted playbook advice, example runs and notes to use in the next run. Pass the returned contextId to
@@ -198,7 +197,7 @@ public sealed record LearningPlaybook([MaxLength(64)] string TaskType, bool Incl
 /// <param name="PrivateTaskType">Whether includePublic must not subscribe to the task type. Set this if a model chose the name.</param>
 [Method("learning.context"), Repeatable]
 public sealed record LearningContext(
-    [MaxLength(64)] string TaskType,
+    string TaskType,
     JsonElement? Input = null,
     [Range(1, 100)] int Limit = 8,
     [Range(1, 1_000_000)] int? TokenBudget = null,

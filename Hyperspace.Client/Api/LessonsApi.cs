@@ -15,7 +15,7 @@ namespace Hyperspace.Client.Api;
 [Method("learning.recall"), Repeatable]
 public sealed record LearningRecall(
     [MaxLength(16_384)] string Query,
-    [MaxLength(256)] string? TaskType = null,
+    string? TaskType = null,
     [MaxLength(4096)] string? Folder = null,
     [Range(1, 100_000)] int TokenBudget = 4000,
     [MaxLength(3), MaxItemLength(16)] IReadOnlyList<string>? Kinds = null,
@@ -30,7 +30,7 @@ public sealed record LearningRecall(
 /// <param name="Offset">The number of lessons to skip.</param>
 [Method("lessons.list"), Repeatable]
 public sealed record LessonsList(
-    [MaxLength(256)] string? TaskType = null,
+    string? TaskType = null,
     [MaxLength(64)] string? Project = null,
     [AllowedValues("active", "pending", "replaced", null)] string? Status = null,
     [Range(1, 1000)] int Limit = 50,
@@ -52,7 +52,7 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 [Method("lessons.add"), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(2048)] string Text,
-    [MaxLength(256)] string? TaskType = null,
+    string? TaskType = null,
     [MaxLength(64)] string? Replaces = null,
     [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
     [MaxLength(64)] string? Audience = null,

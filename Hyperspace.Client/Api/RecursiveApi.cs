@@ -28,7 +28,7 @@ namespace Hyperspace.Client.Api;
 [Method("recursive.run")]
 public sealed record RecursiveRun(
     [MaxLength(262_144)] JsonElement Task,
-    [MaxLength(64)] string? TaskType = null,
+    string? TaskType = null,
     TaskPlan? Plan = null,
     [MaxLength(128)] string? SessionId = null,
     decimal? Budget = null,
@@ -86,7 +86,7 @@ public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<T
 /// </param>
 [Method("recursive.serve"), Repeatable]
 public sealed record RecursiveServe(
-    [MaxLength(64)] string TaskType,
+    string TaskType,
     [MaxLength(8_192)] string Description = "",
     decimal? Price = null,
     [CurrencyCode] string Currency = "USDC",
@@ -131,7 +131,7 @@ public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 /// <param name="Output">A JSON Schema that the step's output must match. If the output does not match, another worker is tried.</param>
 public sealed record TaskStep(
     [MaxLength(64)] string Id,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] string? TaskType = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Tool = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Plan = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,

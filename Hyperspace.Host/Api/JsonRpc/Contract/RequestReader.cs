@@ -2,12 +2,13 @@ using System.Globalization;
 using System.Text.Json;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
 /// <summary>
 /// Parses and validates named parameters into a request record. For an invalid value, throws a <see cref="JsonRpcException"/> that names the parameter and the
-/// expected value. Unknown parameter names are rejected, including in nested objects.
+/// expected value. Unknown parameter names are rejected, including in nested objects. Every <c>taskType</c> parameter is normalized.
 /// </summary>
 internal static class RequestReader
 {
@@ -64,6 +65,7 @@ internal static class RequestReader
     private static object ReadValue(ApiMember member, Type type, JsonElement value, string path) =>
         type switch
         {
+            _ when member.Name == "taskType" => TaskTypes.Normalize(ReadString(member, value, path, DefaultMaxText)),
             _ when type == typeof(string) => ReadString(member, value, path, member.MaxLength ?? DefaultMaxText),
             _ when type == typeof(bool) && value.ValueKind is JsonValueKind.True or JsonValueKind.False => value.GetBoolean(),
             _ when type == typeof(int) && ReadInteger(value) is { } number && IsAllowed(member, number) => number,
