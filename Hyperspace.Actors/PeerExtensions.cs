@@ -49,6 +49,7 @@ public static class PeerExtensions
         services.AddSingleton<ToolSales>();
         services.AddSingleton<DailyQuotas>();
         services.AddSingleton<PublicTools>();
+        services.AddSingleton<ToolHashes>();
         services.AddSingleton<Learning.Catalog.LessonCatalog>();
         if (options.Learning.Embedder is { } model)
         {

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Models;
@@ -29,7 +30,7 @@ public static class LearningExtensions
     /// Registers <see cref="ActorKeys.Learning"/> and the handlers for <c>trajectories.sync</c> and <c>trajectories.body</c>. Call this method after the actor
     /// system is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
     /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/>, <see cref="ISwitch"/>, <see cref="IPeerDirectory"/>,
-    /// <see cref="ICircleRecords"/> and <see cref="PublicTools"/>. The caller must also register
+    /// <see cref="ICircleRecords"/>, <see cref="PublicTools"/> and <see cref="LessonCatalog"/>. The caller must also register
     /// <see cref="TrajectoryTopicValidator"/> for the gossip topics that start with <see cref="Topics.TrajectoriesPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
@@ -72,7 +73,10 @@ public static class LearningExtensions
                         options.Learning.SyncInterval,
                         Random.Shared,
                         access
-                    );
+                    )
+                    {
+                        InvalidateCatalog = StartCatalogUpdater(system, registry, resolver, store).Invalidate,
+                    };
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var services = new LearningServices(
                         trajectories,
@@ -108,6 +112,27 @@ public static class LearningExtensions
                     resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesSync, TaskTypeSync.CreateService(taskTypes, followed).Serve);
                 }
             );
+    }
+
+    private static CatalogUpdater StartCatalogUpdater(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver, ITrajectoryStore store)
+    {
+        var (options, directory) = (resolver.GetService<PeerOptions>(), resolver.GetService<IPeerDirectory>());
+        var updater = new CatalogUpdater(
+            resolver.GetService<LessonCatalog>(),
+            new CatalogCache(options.DataDirectory),
+            new CatalogSources(options, store, directory, registry),
+            directory,
+            resolver.GetService<TimeProvider>(),
+            resolver.GetService<ILoggerFactory>().CreateLogger<CatalogUpdater>()
+        );
+        CoordinatedShutdown
+            .Get(system)
+            .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-lesson-catalog", async () =>
+            {
+                await updater.DisposeAsync().ConfigureAwait(false);
+                return Akka.Done.Instance;
+            });
+        return updater;
     }
 
     private static LearningAccess CreateAccess(IDependencyResolver resolver) =>

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence;
 
@@ -13,7 +14,8 @@ public static class LearningStores
             {
                 FormatVersion = ExperienceFile.SchemaVersion,
                 SharedTables = () => ExperienceFile.Shared,
-            }
+            },
+            new DataFile(CatalogCache.FileName, DataFileUses.None, DataFileKind.Database)
         )
         {
             JournalFormats = [("learning", () => LearningJournal.Format)],

@@ -115,6 +115,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         Receive<TrajectoryCommands.GetPlaybook>(get => ForwardTo(_children!.Playbook, get));
         Receive<TrajectoryCommands.GetContext>(OnGetContext);
         Receive<TrajectoryCommands.Retract>(retract => ForwardTo(TrajectoryRules.IsTrajectoryId(retract.Id) ? _children!.Runs : _children!.Playbook, retract));
+        Receive<TaskTypeMessages.GetCatalogEntries>(_ => _children!.Runs.Forward(new TrajectoryMessages.BuildCatalogEntries()));
         Receive<TaskTypeMessages.CircleRecordsReceived>(received => Ingest(new TrajectoryMessages.ReceivedEnvelopes(received.Envelopes, Sender)));
     }
 
@@ -155,7 +156,12 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
             {
                 _children.Runs.Tell(stored);
             }
+            else if (stored.Runs.Any(_services.Trajectories.Access.IsTrusted))
+            {
+                _services.Trajectories.InvalidateCatalog(_taskType);
+            }
         });
+        Receive<TrajectoryMessages.BuildCatalogEntries>(build => _children!.Playbook.Forward(build));
         Receive<TrajectoryMessages.ReceivedEnvelopes>(Ingest);
         Receive<TrajectoryMessages.ActivationRequested>(_ =>
         {
@@ -229,6 +235,10 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         else
         {
             _exchange.Tell(new TrajectoryMessages.Defer(received));
+            if (received.Envelopes.Any(envelope => envelope.Type == EnvelopeTypes.PlaybookDelta && _services.Trajectories.Access.IsTrusted(envelope)))
+            {
+                _services.Trajectories.InvalidateCatalog(_taskType);
+            }
         }
     }
 

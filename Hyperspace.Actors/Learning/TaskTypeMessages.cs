@@ -24,6 +24,9 @@ internal static class TaskTypeMessages
     /// <summary>Delivers a circle's records of one type other than runs. The reply is <see cref="TrajectoryMessages.Ingested"/> or a refusal.</summary>
     public sealed record CircleRecordsReceived(string TaskType, IReadOnlyList<SignedEnvelope> Envelopes) : ITaskTypeMessage;
 
+    /// <summary>Requests the trusted lessons and example runs of a task type. The reply is <see cref="Catalog.TaskTypeEntries"/> or a refusal.</summary>
+    public sealed record GetCatalogEntries(string TaskType) : ITaskTypeMessage;
+
     /// <summary>Requests a sync with a newly connected peer.</summary>
     public sealed record SyncWith(string TaskType, PeerId Peer) : ITaskTypeMessage;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using System.Text;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Event;
@@ -52,9 +53,9 @@ public static class ToolsExtensions
     /// Registers the actor <see cref="ActorKeys.Tools"/> and serves the RPC methods <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services
     /// <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>
     /// and <see cref="IContentRouting"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>, and
-    /// <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/> and <see cref="PublicTools"/>. Register <see cref="ActorKeys.Gossip"/> before calling this
-    /// method. To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor beforehand too. The session and channel actors are looked
-    /// up when needed, so they can be registered later.
+    /// <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="PublicTools"/> and <see cref="ToolHashes"/>. Register
+    /// <see cref="ActorKeys.Gossip"/> before calling this method. To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor
+    /// beforehand too. The session and channel actors are looked up when needed, so they can be registered later.
     /// </summary>
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
@@ -118,6 +119,21 @@ public static class ToolsExtensions
         && (provider == catalog.Self ? catalog.State.Tools.GetValueOrDefault(name)?.Definition : store.GetAndTouch(provider)?.Record.Find(name))
             is { Audience.IsPublic: true };
 
+    private static string HashDefinition(ToolId id, ToolCatalog catalog, CapabilityStore store) =>
+        ToolDefinitionValidation.ParseId(id) is var (provider, name)
+        && (
+            provider == catalog.Self
+                ? catalog.FindForLocalCall(name)?.Definition
+                : (store.FindInCircles(provider, name) ?? store.GetAndTouch(provider)?.Record)?.Find(name)
+        )
+            is { } tool
+            ? Convert.ToHexStringLower(
+                SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\0{CanonicalSchema.ToCanonicalString(tool.InputSchema)}")),
+                0,
+                8
+            )
+            : "";
+
     // The circle feeds stop with the peer, so the subscription needs no disposal.
     private static void FollowCircles(ICircleRecords circles, PeerServices peer, CapabilityStore store)
     {
@@ -172,6 +188,7 @@ public static class ToolsExtensions
         var circles = resolver.GetService<ICircleRecords>();
         FollowCircles(circles, peer, store);
         resolver.GetService<PublicTools>().SetSource(id => IsPublic(new ToolId(id), catalog, store));
+        resolver.GetService<ToolHashes>().SetSource(id => HashDefinition(new ToolId(id), catalog, store));
         var fetcher = new CapabilityFetcher(peer, store);
         var localRecord = new OwnRecord(peer, catalog);
         var cluster = PeerCluster.For(system);

@@ -12,9 +12,25 @@ namespace Hyperspace.Actors.Learning.Catalog;
 /// <param name="CreatedAt">The time at which the entry was signed, by the author's clock.</param>
 public abstract record CatalogEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt);
 
-/// <summary>A lesson in the <see cref="LessonCatalog"/>.</summary>
+/// <summary>A lesson in the <see cref="LessonCatalog"/>. The catalog does not hold or compare the lesson's sources.</summary>
 public sealed record LessonEntry(string TaskType, BulletView Lesson)
-    : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch);
+    : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch)
+{
+    /// <summary>The IDs of the near-duplicates that were merged into this lesson.</summary>
+    public IReadOnlyList<string> Aliases { get; init; } = [];
+
+    /// <summary>Returns whether another entry has the same content. Lists are compared by their items.</summary>
+    public bool Equals(LessonEntry? other) =>
+        other is not null
+        && TaskType == other.TaskType
+        && Lesson with { Sources = other.Lesson.Sources, Tools = other.Lesson.Tools, Ratings = other.Lesson.Ratings } == other.Lesson
+        && Lesson.Tools.SequenceEqual(other.Lesson.Tools)
+        && Lesson.Ratings.SequenceEqual(other.Lesson.Ratings)
+        && Aliases.SequenceEqual(other.Aliases);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Id.GetHashCode(StringComparison.Ordinal);
+}
 
 /// <summary>A successful run in the <see cref="LessonCatalog"/>. The run's steps stay on disk.</summary>
 public sealed record RunEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt, double Reward)

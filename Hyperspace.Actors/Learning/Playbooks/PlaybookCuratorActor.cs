@@ -68,6 +68,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
                 SchedulePrune();
             }
         });
+        Command<TrajectoryMessages.BuildCatalogEntries>(_ => Sender.Tell(GetCatalogEntries()));
         Command<TaskTypeMessages.Ingest>(OnIngest);
         Command<PlaybookMessages.RunFinished>(OnRunFinished);
         Command<PlaybookMessages.ReflectionCompleted>(OnReflected);
@@ -365,6 +366,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
     private void OnStateChanged()
     {
         Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. _state.Envelopes, .. _strangers.Envelopes]));
+        InvalidateCatalog();
         SchedulePrune();
     }
 

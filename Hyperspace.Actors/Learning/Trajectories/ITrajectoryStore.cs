@@ -97,6 +97,11 @@ internal interface ITrajectoryStore : IAsyncDisposable
     /// </summary>
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
+    /// <summary>Returns, by task type, a number that changes when a run of the selected authors is added or removed. Outlines are ignored.</summary>
+    /// <param name="taskType">The task type, or null for all task types.</param>
+    /// <param name="isSelected">Returns whether an author's runs count.</param>
+    Task<IReadOnlyDictionary<string, long>> GetChecksumsAsync(string? taskType, Func<string, bool> isSelected);
+
     /// <summary>Returns the ids of a task type's public runs, for syncing with neighbors.</summary>
     Task<RunIds> GetIdsAsync(string taskType);
 

@@ -87,6 +87,9 @@ internal sealed class StoredTrajectory
     /// <summary>The author's peer id.</summary>
     public string Author { get; }
 
+    /// <summary>The peer IDs of the providers of the tools that the run called.</summary>
+    public IReadOnlyList<string> Providers => _providers;
+
     /// <summary>The time when the run was signed, according to the author's clock.</summary>
     public HybridTime Time { get; }
 

@@ -66,6 +66,7 @@ internal sealed partial class TrajectoryActor
         if (!_state.BestFirst.SequenceEqual(before))
         {
             Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
+            _services.InvalidateCatalog(_taskType);
             ScheduleAuthorComparison();
         }
     }

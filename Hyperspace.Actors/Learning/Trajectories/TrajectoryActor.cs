@@ -115,6 +115,11 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             RankNewRuns();
             Context.Parent.Tell(new TrajectoryMessages.Ranked());
         });
+        Receive<TrajectoryMessages.BuildCatalogEntries>(build =>
+        {
+            RankNewRuns();
+            Context.Parent.Forward(build);
+        });
         Receive<StopEntity>(_ =>
         {
             _isStopping = true;
@@ -304,6 +309,11 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private void OnRunsStored(IReadOnlyList<StoredTrajectory> runs)
     {
         _unrankedRuns.AddRange(runs);
+        if (runs.Any(_services.Access.IsTrusted))
+        {
+            _services.InvalidateCatalog(_taskType);
+        }
+
         if (_unrankedRuns.Count >= MaxUnrankedRuns)
         {
             RankNewRuns();

@@ -120,6 +120,9 @@ internal static class TrajectoryMessages
     /// </summary>
     public sealed record Ranked;
 
+    /// <summary>Requests the catalog entries from the playbook. It passes through the actor that holds the runs, which first ranks any new runs.</summary>
+    public sealed record BuildCatalogEntries;
+
     /// <summary>
     /// A message that triggers a new ranking of a task type's runs if the trust in their authors has changed. It is sent to the actor that holds the runs.
     /// </summary>

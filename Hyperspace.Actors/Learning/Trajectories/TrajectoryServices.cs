@@ -23,4 +23,8 @@ internal sealed record TrajectoryServices(
     TimeSpan SyncInterval,
     Random Random,
     LearningAccess Access
-);
+)
+{
+    /// <summary>Reports that the trusted lessons or runs of a task type have changed.</summary>
+    public Action<string> InvalidateCatalog { get; init; } = _ => { };
+}

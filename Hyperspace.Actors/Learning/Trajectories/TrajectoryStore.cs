@@ -216,6 +216,32 @@ internal sealed class TrajectoryStore : ITrajectoryStore
             return ReadEnvelopes(command);
         });
 
+    public Task<IReadOnlyDictionary<string, long>> GetChecksumsAsync(string? taskType, Func<string, bool> isSelected) =>
+        ReadAsync<IReadOnlyDictionary<string, long>>(file =>
+        {
+            using var command = file.Command(
+                $"""
+                SELECT task_types.name, authors.name, checksum FROM (
+                  SELECT task_type, author, sum(1 + (wall_ms + counter) % 1000000007) AS checksum FROM runs
+                  WHERE pool <> {(int)RunPool.Outlines} {(taskType is null ? "" : "AND task_type = (SELECT number FROM task_types WHERE name = $type)")}
+                  GROUP BY task_type, author)
+                JOIN task_types ON task_types.number = task_type JOIN authors ON authors.number = author
+                """,
+                ("$type", taskType ?? "")
+            );
+            using var rows = command.ExecuteReader();
+            var checksums = new Dictionary<string, long>(StringComparer.Ordinal);
+            while (rows.Read())
+            {
+                if (isSelected(rows.GetString(1)))
+                {
+                    checksums[rows.GetString(0)] = checksums.GetValueOrDefault(rows.GetString(0)) + rows.GetInt64(2);
+                }
+            }
+
+            return checksums;
+        });
+
     public Task<RunIds> GetIdsAsync(string taskType) =>
         ReadAsync(file =>
         {

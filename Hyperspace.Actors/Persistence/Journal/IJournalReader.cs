@@ -22,6 +22,9 @@ internal interface IJournalReader : IDisposable
     /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>. The id whose first event is the most recent comes first.</summary>
     IReadOnlyList<string> GetNewestPersistenceIds(string prefix, int limit);
 
+    /// <summary>Returns the last sequence number of each persistence id that consists of a prefix, at least one character and a suffix.</summary>
+    IReadOnlyDictionary<string, long> GetLastSequenceNumbers(string prefix, string suffix);
+
     /// <summary>Returns the event at the given position, or null if there is none.</summary>
     JournalRow? Find(long ordering);
 }

@@ -36,6 +36,14 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
             limit
         );
 
+    public IReadOnlyDictionary<string, long> GetLastSequenceNumbers(string prefix, string suffix) =>
+        Query(
+                $"SELECT persistence_id, max(sequence_number) FROM {_events} WHERE persistence_id LIKE $1 GROUP BY persistence_id",
+                row => (row.GetString(0), row.GetInt64(1)),
+                $"{prefix}_%{suffix}"
+            )
+            .ToDictionary(StringComparer.Ordinal);
+
     public JournalRow? Find(long ordering) => Rows($"SELECT {Columns} FROM {_events} WHERE ordering = $1", ordering) is [var row] ? row : null;
 
     public void Dispose() { }

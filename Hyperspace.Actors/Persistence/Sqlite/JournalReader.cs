@@ -58,6 +58,32 @@ internal sealed class JournalReader : IJournalReader
         return ids;
     }
 
+    public IReadOnlyDictionary<string, long> GetLastSequenceNumbers(string prefix, string suffix)
+    {
+        var numbers = new Dictionary<string, long>(StringComparer.Ordinal);
+        if (!HasTable())
+        {
+            return numbers;
+        }
+
+        using var command = _connection.Command(
+            """
+            SELECT persistence_id, max(sequence_number) FROM journal
+            WHERE persistence_id >= $prefix AND persistence_id < $end AND persistence_id LIKE $pattern GROUP BY persistence_id
+            """,
+            ("$prefix", prefix),
+            ("$end", prefix + "\U0010FFFF"),
+            ("$pattern", $"{prefix}_%{suffix}")
+        );
+        using var reader = command.ExecuteReader();
+        while (reader.Read())
+        {
+            numbers[reader.GetString(0)] = reader.GetInt64(1);
+        }
+
+        return numbers;
+    }
+
     public JournalRow? Find(long ordering)
     {
         using var command = _connection.CreateCommand();

@@ -36,6 +36,7 @@ internal static class ApiMethods
             .. new MicropaymentsMethods(actors).All(),
             .. FetchMethods.All(actors),
             .. new LearningMethods(actors, services.GetRequiredService<IPubSub>(), services.GetRequiredService<IPeerDirectory>()).All(),
+            .. LessonResults.Create(services).All(),
             .. MatrixMethods.All(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<PeerOptions>().Share),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
