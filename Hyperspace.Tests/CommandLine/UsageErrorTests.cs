@@ -52,8 +52,8 @@ public class UsageErrorTests
         const string Misspelled = "--no-such-option";
         var root = CommandTree.CreateRoot();
 
-        // The handler of 'mcp install' validates the argument, so the parser reports no error.
-        var commands = CommandTree.GetLeafCommands(root).Where(leaf => leaf.Path is not ["mcp", "install"]).ToList();
+        // The handlers of 'mcp install' and 'mcp uninstall' validate the argument, so the parser reports no error.
+        var commands = CommandTree.GetLeafCommands(root).Where(leaf => leaf.Path is not ["mcp", "install" or "uninstall"]).ToList();
         Assert.True(commands.Count > 40);
         foreach (var (path, command) in commands)
         {

@@ -19,6 +19,8 @@ internal static class CommandExamples
         "dashboard",
         "mcp --budget 2.5",
         "mcp install claude",
+        "mcp install codex --budget 2.5",
+        "mcp uninstall claude",
         "circle create team",
         "circle invite team",
         "circle invite team --reusable --expires 30d",

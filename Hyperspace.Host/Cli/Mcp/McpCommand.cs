@@ -14,7 +14,7 @@ internal static class McpCommand
 
     public static Command Create()
     {
-        var budget = new Option<string?>("--budget") { Description = $"The agent's total budget, in USDC (default: {AgentRunCache.DefaultBudget})." };
+        var budget = CreateBudgetOption();
         var run = new Option<string?>("--run")
         {
             Description = "A run ID that lets several processes share one budget and call history (default: a new ID per process). [env: HYPERSPACE_RUN]",
@@ -25,14 +25,12 @@ internal static class McpCommand
             budget,
             run,
             pin,
-            McpInstallCommand.Create(),
+            McpInstallCommand.CreateInstall(),
+            McpInstallCommand.CreateUninstall(),
         }.WithHandler(
             async (parsed, cancellationToken) =>
             {
-                var maxSpend =
-                    parsed.GetValue(budget) is not { } text ? (decimal?)null
-                    : decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var amount) ? amount
-                    : throw CommandException.Usage($"--budget: invalid amount '{text}'. Specify an amount in USDC, such as 2.5.");
+                var maxSpend = ParseBudget(parsed.GetValue(budget));
                 var id = parsed.GetValue(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRunCache.NewId();
                 using var peer = new McpForwarder(parsed.GetValue(CommonOptions.Data)!.FullName, id, maxSpend, parsed.GetValue(pin)!);
                 var warmUp = peer.WarmUpAsync(cancellationToken);
@@ -43,6 +41,17 @@ internal static class McpCommand
             }
         );
     }
+
+    /// <summary>Creates the <c>--budget</c> option.</summary>
+    public static Option<string?> CreateBudgetOption() =>
+        new("--budget") { Description = $"The agent's total budget, in USDC (default: {AgentRunCache.DefaultBudget})." };
+
+    /// <summary>Parses the value of <c>--budget</c>. Returns null if the option is absent.</summary>
+    /// <exception cref="CommandException">The value is not an amount.</exception>
+    public static decimal? ParseBudget(string? text) =>
+        text is null ? null
+        : decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var amount) ? amount
+        : throw CommandException.Usage($"--budget: invalid amount '{text}'. Specify an amount in USDC, such as 2.5.");
 
     /// <summary>Creates the <c>--pin</c> option, which exposes network tools as separate MCP tools.</summary>
     public static Option<string[]> CreatePinOption() =>

@@ -3,105 +3,125 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary>
-/// The <c>hyperspace mcp install CLIENT</c> command, which adds the Hyperspace MCP server to a client's configuration. The change is shown before it is made.
-/// </summary>
+/// <summary>The <c>hyperspace mcp install</c> and <c>uninstall</c> commands, which edit a client's configuration. Changes are shown before they are made.</summary>
 internal static class McpInstallCommand
 {
-    public static Command Create()
+    private static string ClientNames => string.Join(", ", McpClientConfiguration.All.Select(c => c.Name));
+
+    public static Command CreateInstall()
     {
-        var names = string.Join(", ", McpClientConfiguration.All.Select(c => c.Name));
-        var client = new Argument<string?>("CLIENT")
+        var name = new Argument<string?>("CLIENT")
         {
-            Description = $"The MCP client to configure: {names}. If omitted, prints a generic configuration entry that works with any client.",
+            Description = $"The MCP client to configure: {ClientNames}. If omitted, prints a generic configuration entry that works with any client.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };
-        var pin = McpCommand.CreatePinOption();
-        return new Command("install", "Add Hyperspace to an MCP client's configuration. Shows the change first.") { client, pin, yes }.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                var (command, arguments) = GetServerCommand(data);
-                foreach (var id in parsed.GetValue(pin)!)
+        var (budget, pin, yes) = (McpCommand.CreateBudgetOption(), McpCommand.CreatePinOption(), CreateYesOption());
+        return new Command("install", "Add Hyperspace to an MCP client's configuration. Shows the change first, and keeps the settings of an earlier install.")
+        {
+            name,
+            budget,
+            pin,
+            yes,
+        }.WithHandler(
+            WithFileErrors(
+                async (parsed, cancellationToken) =>
                 {
-                    arguments = [.. arguments, "--pin", await CreatePinAsync(data, id, cancellationToken)];
-                }
+                    var client = parsed.GetValue(name) is { } given ? FindClient(given) : null;
+                    var server = GetServerCommand(parsed, client);
+                    var data = server.DataDirectory ?? PeerLocation.DefaultDataDirectory;
+                    if (McpCommand.ParseBudget(parsed.GetValue(budget)) is not null)
+                    {
+                        server = server.WithOption(budget.Name, parsed.GetValue(budget)!);
+                    }
 
-                if (parsed.GetValue(client) is not { } name)
-                {
-                    Console.Out.WriteLine("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
-                    Console.Out.WriteLine($"\"hyperspace\": {McpClientConfiguration.CreateEntry(command, arguments).ToJsonString(JsonText.Plain)}");
-                    return 0;
-                }
+                    foreach (var id in parsed.GetValue(pin)!)
+                    {
+                        server = server.WithPin(await CreatePinAsync(data, id, cancellationToken));
+                    }
 
-                var clients = McpClientConfiguration.All;
-                var configuration = clients.FirstOrDefault(c => c.Name == name.ToLowerInvariant())
-                    ?? throw CommandException.Usage(NameSuggestions.Validate([name], [.. clients.Select(c => c.Name)], "MCP client")!);
-                var before = File.Exists(configuration.File) ? await File.ReadAllTextAsync(configuration.File, cancellationToken) : null;
-                var entry = $"  \"hyperspace\": {McpClientConfiguration.CreateEntry(command, arguments).ToJsonString(JsonText.Plain)}";
-                string after;
-                try
-                {
-                    after = configuration.AddServer(before, command, arguments);
-                }
-                catch (CommandException)
-                {
-                    Console.Out.WriteLine($"Under \"{configuration.ServersProperty}\":\n{entry}");
-                    throw;
-                }
+                    if (client is null)
+                    {
+                        Console.Out.WriteLine("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
+                        Console.Out.WriteLine($"\"hyperspace\": {ServerEntryFeature.CreateEntry(server).ToJsonString(JsonText.Plain)}");
+                        return 0;
+                    }
 
-                if (after == before)
-                {
-                    Console.Out.WriteLine($"{configuration.Title} is already configured in {configuration.File}.");
-                    return 0;
-                }
+                    var installer = new ClientInstaller(client, GetPatchDirectory(server));
+                    var changes = installer.PlanInstall(server);
+                    if (changes.Changed.Count == 0)
+                    {
+                        Console.Out.WriteLine($"{client.Title} is already configured.");
+                        return 0;
+                    }
 
-                Console.Out.WriteLine(
-                    $"This entry will be written to the {(before is null ? "new" : "existing")} file {configuration.File}, under "
-                        + $"\"{configuration.ServersProperty}\":"
-                );
-                Console.Out.WriteLine(entry);
-                if (!parsed.GetValue(yes) && !Confirm())
-                {
-                    Console.Out.WriteLine("Nothing was written.");
-                    return 1;
+                    changes.Notes.ForEach(Console.Out.WriteLine);
+                    var done = $"Installed. Restart {client.Title}, then ask it to find a tool with hyperspace.";
+                    return Apply(parsed.GetValue(yes), () => installer.Install(server), done);
                 }
-
-                await WriteAtomicallyAsync(configuration.File, after, cancellationToken);
-                Console.Out.WriteLine($"Installed. Restart {configuration.Title}, then ask it to find a tool with hyperspace.");
-                return 0;
-            }
+            )
         );
     }
 
-    /// <summary>
-    /// Returns the command that the MCP client should run. Uses the name <c>hyperspace</c> if that name on the PATH refers to this program. Otherwise uses the
-    /// link that install.sh created, which stays valid when the program's folder is replaced. If neither is available, uses the program's full path.
-    /// </summary>
-    private static (string Command, IReadOnlyList<string> Arguments) GetServerCommand(string dataDirectory)
+    public static Command CreateUninstall()
     {
-        var (file, leadingArguments) = SelfProcess.GetCommand();
-        var onPath = (Environment.GetEnvironmentVariable("PATH") ?? "")
-            .Split(Path.PathSeparator)
-            .Select(folder => Path.Combine(folder, Path.GetFileName(file)))
-            .FirstOrDefault(File.Exists);
-        var installed = Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".local", "bin", Path.GetFileName(file));
-        var command =
-            leadingArguments.Count > 0 ? file
-            : ResolvesToThisProgram(onPath) ? "hyperspace"
-            : ResolvesToThisProgram(installed) ? installed
-            : file;
-        string[] data = Path.GetFullPath(PeerLocation.DefaultDataDirectory) == dataDirectory ? [] : ["--data", dataDirectory];
-        return (command, [.. leadingArguments, McpCommand.Name, .. data]);
+        var name = new Argument<string>("CLIENT") { Description = $"The MCP client to remove Hyperspace from: {ClientNames}." };
+        var yes = CreateYesOption();
+        return new Command("uninstall", "Remove Hyperspace from an MCP client's configuration. The peer and its data are not affected.")
+        {
+            name,
+            yes,
+        }.WithHandler(
+            WithFileErrors(
+                (parsed, _) =>
+                {
+                    var client = FindClient(parsed.GetValue(name)!);
+                    var installer = new ClientInstaller(client, GetPatchDirectory(ServerEntryFeature.ReadCommand(client, [])));
+                    var changed = installer.PlanUninstall().Changed;
+                    if (changed.Count == 0)
+                    {
+                        Console.Out.WriteLine($"Hyperspace is not installed in {client.Title}. Checked {string.Join(" and ", client.Files)}.");
+                        return Task.FromResult(0);
+                    }
 
-        bool ResolvesToThisProgram(string? path) => File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) == file;
+                    foreach (var change in changed)
+                    {
+                        Console.Out.WriteLine(change.After is null ? $"{change.Path} will be deleted." : $"Hyperspace will be removed from {change.Path}.");
+                    }
+
+                    return Task.FromResult(Apply(parsed.GetValue(yes), installer.Uninstall, $"Uninstalled. Restart {client.Title}."));
+                }
+            )
+        );
     }
+
+    private static Option<bool> CreateYesOption() => new("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };
+
+    private static McpClientConfiguration FindClient(string name) =>
+        McpClientConfiguration.All.FirstOrDefault(c => c.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+        ?? throw CommandException.Usage(NameSuggestions.Validate([name], [.. McpClientConfiguration.All.Select(c => c.Name)], "MCP client")!);
+
+    /// <summary>Returns the server command. Precedence for the data directory: the command line, the client's current entry, the environment.</summary>
+    private static ServerCommand GetServerCommand(ParseResult parsed, McpClientConfiguration? client)
+    {
+        var program = ServerCommand.FindProgram();
+        var server = client is null ? new ServerCommand(program, []) : ServerEntryFeature.ReadCommand(client, program);
+
+        // The directory is written out, because a client that is started from the desktop does not have the shell's variables.
+        var isSet =
+            parsed.GetResult(CommonOptions.Data) is { Implicit: false }
+            || (server.DataDirectory is null && Environment.GetEnvironmentVariable("HYPERSPACE_DATA") is { Length: > 0 });
+        return isSet ? server.WithDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName) : server;
+    }
+
+    // A handwritten entry can contain a placeholder such as ${HOME}, which only the client expands.
+    private static string GetPatchDirectory(ServerCommand server) =>
+        server.DataDirectory is { } data && Path.IsPathFullyQualified(data) ? data : PeerLocation.DefaultDataDirectory;
 
     /// <summary>
     /// Prints a tool's current description for the user to review, and returns the value for <c>--pin</c>. The value includes a fingerprint of the tool's
@@ -124,6 +144,19 @@ internal static class McpInstallCommand
         }
     }
 
+    private static int Apply(bool isConfirmed, Action write, string doneMessage)
+    {
+        if (!isConfirmed && !Confirm())
+        {
+            Console.Out.WriteLine("Nothing was written.");
+            return 1;
+        }
+
+        write();
+        Console.Out.WriteLine(doneMessage);
+        return 0;
+    }
+
     private static bool Confirm()
     {
         if (Console.IsInputRedirected)
@@ -135,19 +168,16 @@ internal static class McpInstallCommand
         return Console.In.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 
-    /// <summary>Writes an MCP client's configuration file atomically, so that a failed write cannot destroy the client's other settings.</summary>
-    private static async Task WriteAtomicallyAsync(string path, string text, CancellationToken cancellationToken)
-    {
-        // If the file is a symbolic link, as in a dotfiles repository, write to its target.
-        var target = (File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? path;
-        Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-        var temporary = target + ".new";
-        if (File.Exists(target))
+    private static Func<ParseResult, CancellationToken, Task<int>> WithFileErrors(Func<ParseResult, CancellationToken, Task<int>> handler) =>
+        async (parsed, cancellationToken) =>
         {
-            File.Copy(target, temporary, overwrite: true);
-        }
-
-        await File.WriteAllTextAsync(temporary, text, cancellationToken);
-        File.Move(temporary, target, overwrite: true);
-    }
+            try
+            {
+                return await handler(parsed, cancellationToken);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw new CommandException($"Cannot update the client's configuration: {e.Message} Check the path and its permissions, then try again.");
+            }
+        };
 }

@@ -20,7 +20,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 {
     private const int TimeoutMs = 600_000;
 
-    private static readonly Tool Definition = Define(
+    public static readonly Tool Definition = Define(
         "call_tool",
         "Call a tool from find_tools, paying its price from the budget. Returns the tool's output.",
         """

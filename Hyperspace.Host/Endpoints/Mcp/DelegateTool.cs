@@ -23,7 +23,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
     // Clients time out a call after one minute.
     private static readonly TimeSpan ResultTimeout = TimeSpan.FromSeconds(45);
 
-    private static readonly Tool Definition = Define(
+    public static readonly Tool Definition = Define(
         "delegate",
         "Hand off a whole task to another agent instead of doing it yourself. Returns the result, or after 45 s a task_id for status.",
         """

@@ -13,7 +13,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
 {
     private const int MaxStrangersAfterTrusted = 2;
 
-    private static readonly Tool Definition = Define(
+    public static readonly Tool Definition = Define(
         "find_tools",
         "Search the network when you need a tool for a task. Returns each match's ID, price and argument schema for call_tool.",
         """

@@ -19,7 +19,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
 {
     private const int MaxMemoLength = 256;
 
-    private static readonly Tool Definition = Define(
+    public static readonly Tool Definition = Define(
         "pay",
         "Pay a peer from the budget. Use only when the user asks for a payment. Returns the amount paid.",
         """

@@ -10,7 +10,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <summary>The <c>remember</c> MCP tool, which stores a note that <c>recall</c> can find later.</summary>
 internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, caller)
 {
-    private static readonly Tool Definition = Define(
+    public static readonly Tool Definition = Define(
         "remember",
         "Save a fact that later tasks will need; recall finds it. Returns a confirmation.",
         """

@@ -18,7 +18,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 {
     private const int MaxSteps = 256;
 
-    private static readonly Tool Definition = Define(
+    public static readonly Tool Definition = Define(
         "report_outcome",
         "Call after a task so that later runs learn from it. Shares text with the user's circle, and numbers with the public.",
         """

@@ -13,7 +13,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, caller)
 {
-    private static readonly Tool Definition = Define(
+    public static readonly Tool Definition = Define(
         "status",
         "Check spending or a delegated task. Returns the remaining budget and this task's calls and costs, or with task_id that task's progress or result.",
         """{"type":"object","properties":{"task_id":{"type":"string","description":"ID from delegate. Default: none."}}}""",

@@ -49,18 +49,6 @@ public sealed class McpInstallTests : IDisposable
         Assert.NotNull(configuration[member]!["hyperspace"]!["command"]);
     }
 
-    [Fact]
-    public async Task Configuration_file_with_comments_is_not_modified()
-    {
-        var file = Path.Combine(_home.FullName, ".cursor", "mcp.json");
-        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-        await File.WriteAllTextAsync(file, "{ /* mine */ }");
-        var result = await RunAsync("cursor", "--yes");
-        Assert.Contains("manually", result.Errors, StringComparison.Ordinal);
-        Assert.Contains("\"hyperspace\": {", result.Output, StringComparison.Ordinal);
-        Assert.Equal("{ /* mine */ }", await File.ReadAllTextAsync(file));
-    }
-
     private Task<CliResult> RunAsync(params string[] arguments) =>
         Cli.RunAsync(new Dictionary<string, string> { ["HOME"] = _home.FullName }, ["mcp", "install", .. arguments]);
 }

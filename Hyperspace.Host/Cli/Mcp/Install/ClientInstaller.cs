@@ -1,0 +1,76 @@
+namespace Hyperspace.Host.Cli.Mcp.Install;
+
+/// <summary>Adds all Hyperspace features to a client's configuration, or removes them.</summary>
+/// <param name="client">The client.</param>
+/// <param name="dataDirectory">The data directory, which stores each <see cref="RestorePatch"/>.</param>
+internal sealed class ClientInstaller(McpClientConfiguration client, string dataDirectory)
+{
+    /// <summary>Everything that is installed. Add new features here.</summary>
+    private static readonly IClientFeature[] Features = [new ServerEntryFeature()];
+
+    /// <summary>Returns the changes that <see cref="Install"/> would make.</summary>
+    public FileChanges PlanInstall(ServerCommand server)
+    {
+        var changes = new FileChanges();
+        foreach (var feature in Features)
+        {
+            feature.Install(client, server, changes);
+        }
+
+        return changes;
+    }
+
+    /// <summary>Returns the changes that <see cref="Uninstall"/> would make.</summary>
+    public FileChanges PlanUninstall()
+    {
+        var changes = RemoveFeatures(null);
+        foreach (var (path, _, after) in changes.Changed)
+        {
+            changes.Write(path, RestorePatch.Restore(dataDirectory, path, after ?? "") ?? after);
+        }
+
+        return changes;
+    }
+
+    /// <summary>Installs or updates the features. The files are read again, because a running client may have changed them since the preview.</summary>
+    public void Install(ServerCommand server)
+    {
+        var changes = PlanInstall(server);
+        var (alreadyInstalled, uninstalled) = (RemoveFeatures(null).Changed, RemoveFeatures(changes));
+        foreach (var (path, before, _) in changes.Changed.Where(change => alreadyInstalled.All(other => other.Path != change.Path)))
+        {
+            if (before is not null && uninstalled.Read(path) != before)
+            {
+                RestorePatch.Save(dataDirectory, path, uninstalled.Read(path) ?? "", before);
+            }
+            else
+            {
+                RestorePatch.Delete(dataDirectory, path);
+            }
+        }
+
+        changes.Apply(client.Folder);
+    }
+
+    /// <summary>Removes the features. A file that has not been changed since the installation gets its original text back.</summary>
+    public void Uninstall()
+    {
+        var changes = PlanUninstall();
+        changes.Apply(client.Folder);
+        foreach (var change in changes.Changed)
+        {
+            RestorePatch.Delete(dataDirectory, change.Path);
+        }
+    }
+
+    private FileChanges RemoveFeatures(FileChanges? basis)
+    {
+        var changes = new FileChanges(basis);
+        foreach (var feature in Features)
+        {
+            feature.Uninstall(client, changes);
+        }
+
+        return changes;
+    }
+}

@@ -1,0 +1,149 @@
+using System.Text;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Mcp.Install;
+
+/// <summary>A planned change to one file.</summary>
+/// <param name="Path">The file's path.</param>
+/// <param name="Before">The current contents, or null if the file does not exist.</param>
+/// <param name="After">The new contents, or null to delete the file.</param>
+internal sealed record FileChange(string Path, string? Before, string? After);
+
+/// <summary>Collects changes to text files in memory, so that they can be shown first, and so that one invalid file prevents all of them.</summary>
+/// <param name="basis">Earlier changes to build on, or null to start from the files on disk.</param>
+internal sealed class FileChanges(FileChanges? basis = null)
+{
+    private static readonly UTF8Encoding StrictUtf8 = new(false, true);
+    private readonly OrderedDictionary<string, (FileChange Change, ConfigurationEditor? Editor)> _files = new(StringComparer.Ordinal);
+
+    /// <summary>Lines for the preview, which describe the changes to the user.</summary>
+    public List<string> Notes { get; } = [];
+
+    /// <summary>The files whose contents change.</summary>
+    public IReadOnlyList<FileChange> Changed => [.. _files.Keys.ToList().Select(GetChange).Where(change => change.After != change.Before)];
+
+    /// <summary>Returns a file's contents with the changes so far, or null if the file does not exist.</summary>
+    public string? Read(string path) => GetChange(path).After;
+
+    /// <summary>Returns the editor for a JSON or TOML file. A missing file is created by the first edit, and a file that is left empty is deleted.</summary>
+    public ConfigurationEditor Edit(string path)
+    {
+        var change = GetChange(path);
+        if (_files[path].Editor is not { } editor)
+        {
+            _files[path] = (change, editor = ConfigurationEditor.Create(path, change.After ?? ""));
+        }
+
+        return editor;
+    }
+
+    /// <summary>Creates or replaces a whole file, or deletes the file if <paramref name="text"/> is null.</summary>
+    public void Write(string path, string? text) => _files[path] = (GetChange(path) with { After = text }, null);
+
+    /// <summary>Writes the changes. Each file is replaced atomically.</summary>
+    /// <param name="folder">The folder below which directories are removed when their last file is deleted.</param>
+    public void Apply(string folder)
+    {
+        foreach (var (path, _, after) in Changed)
+        {
+            if (after is not null)
+            {
+                WriteAtomically(path, after);
+                continue;
+            }
+
+            File.Delete(path);
+            var directory = new FileInfo(path).Directory!;
+            while (IsBelow(directory, folder) && directory.LinkTarget is null && !directory.EnumerateFileSystemInfos().Any())
+            {
+                directory.Delete();
+                directory = directory.Parent!;
+            }
+        }
+    }
+
+    private static bool IsBelow(DirectoryInfo directory, string folder) =>
+        directory.FullName.StartsWith(Path.TrimEndingDirectorySeparator(folder) + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+
+    private static string? ReadFile(string path)
+    {
+        try
+        {
+            return StrictUtf8.GetString(File.ReadAllBytes(path));
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+        catch (DecoderFallbackException)
+        {
+            throw new CommandException($"Cannot edit {path}: the file is not valid UTF-8. Nothing was written. Convert the file, then run the command again.");
+        }
+    }
+
+    private static void WriteAtomically(string path, string text)
+    {
+        // If the file is a symbolic link, as in a dotfiles repository, write to its target.
+        var target = ResolveLink(path);
+        Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+        var temporary = $"{target}.{Path.GetRandomFileName()}";
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            // Clients store credentials in these files.
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        try
+        {
+            using (var stream = new FileStream(temporary, options))
+            {
+                stream.Write(StrictUtf8.GetBytes(text));
+                stream.Flush(flushToDisk: true);
+            }
+
+            if (!OperatingSystem.IsWindows() && File.Exists(target))
+            {
+                File.SetUnixFileMode(temporary, File.GetUnixFileMode(target));
+            }
+
+            File.Move(temporary, target, overwrite: true);
+        }
+        finally
+        {
+            File.Delete(temporary);
+        }
+    }
+
+    /// <summary>Resolves every symbolic link in a path. A relative link starts from the real location of its folder, which may itself be a link.</summary>
+    private static string ResolveLink(string path)
+    {
+        if (Path.GetDirectoryName(path) is not { } parent)
+        {
+            return path;
+        }
+
+        var folder = ResolveLink(parent);
+        var resolved = Path.Combine(folder, Path.GetFileName(path));
+        return new FileInfo(resolved).LinkTarget is { } target ? ResolveLink(Path.GetFullPath(target, folder)) : resolved;
+    }
+
+    private FileChange GetChange(string path)
+    {
+        if (!_files.TryGetValue(path, out var file))
+        {
+            var before = basis is null ? ReadFile(path) : basis.Read(path);
+            _files[path] = file = (new FileChange(path, before, before), null);
+        }
+
+        if (file.Editor is not { } editor || editor.Text == (file.Change.After ?? ""))
+        {
+            return file.Change;
+        }
+
+        return file.Change with
+        {
+            After = editor.IsEmpty && new FileInfo(path).LinkTarget is null ? null : editor.Text,
+        };
+    }
+}

@@ -1,0 +1,52 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Hyperspace.Actors.Common;
+
+namespace Hyperspace.Host.Cli.Mcp.Install;
+
+/// <summary>
+/// The difference between a file's original text and the text that uninstalling would leave. Removing a setting cannot tell whether an empty parent such as
+/// <c>"mcpServers": {}</c> was there before, so the install command stores this patch in the data directory.
+/// </summary>
+/// <param name="Hash">The hash of the text that the patch applies to.</param>
+/// <param name="Prefix">The number of leading characters to keep.</param>
+/// <param name="Suffix">The number of trailing characters to keep.</param>
+/// <param name="Middle">The original UTF-16 code units between the two.</param>
+internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, int[] Middle)
+{
+    private const string FolderName = "mcp-install";
+
+    /// <summary>Stores the patch that turns the uninstalled text of a file into its original text.</summary>
+    public static void Save(string dataDirectory, string file, string uninstalled, string original)
+    {
+        var prefix = uninstalled.AsSpan().CommonPrefixLength(original);
+        var suffix = uninstalled[prefix..].Reverse().Zip(original[prefix..].Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
+        var patch = new RestorePatch(ComputeHash(uninstalled), prefix, suffix, [.. original[prefix..^suffix].Select(c => (int)c)]);
+        PrivateFiles.CreateDirectory(dataDirectory);
+        PrivateFiles.CreateDirectory(Path.Combine(dataDirectory, FolderName));
+        PrivateFiles.Write(GetPath(dataDirectory, file), JsonSerializer.SerializeToUtf8Bytes(patch));
+    }
+
+    /// <summary>Returns a file's original text, or null if no patch was stored or the file has changed since.</summary>
+    public static string? Restore(string dataDirectory, string file, string uninstalled) =>
+        GetPath(dataDirectory, file) is var path
+        && File.Exists(path)
+        && JsonSerializer.Deserialize<RestorePatch>(File.ReadAllBytes(path)) is { } patch
+        && patch.Hash == ComputeHash(uninstalled)
+            ? uninstalled[..patch.Prefix] + string.Concat(patch.Middle.Select(c => (char)c)) + uninstalled[^patch.Suffix..]
+            : null;
+
+    /// <summary>Deletes a file's patch, if there is one.</summary>
+    public static void Delete(string dataDirectory, string file)
+    {
+        if (GetPath(dataDirectory, file) is var path && File.Exists(path))
+        {
+            File.Delete(path);
+        }
+    }
+
+    private static string GetPath(string dataDirectory, string file) => Path.Combine(dataDirectory, FolderName, $"{ComputeHash(file)}.json");
+
+    private static string ComputeHash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
+}

@@ -1,0 +1,85 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Mcp.Install;
+
+/// <summary>The <c>hyperspace</c> entry in a client's list of MCP servers. Only its command line is managed, and all other settings belong to the user.</summary>
+internal sealed class ServerEntryFeature : IClientFeature
+{
+    private const string ServerName = "hyperspace";
+
+    /// <summary>Returns the command for a client, with the options and the data directory of the client's current entry.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="program">The executable and the leading arguments that start Hyperspace.</param>
+    public static ServerCommand ReadCommand(McpClientConfiguration client, IReadOnlyList<string> program)
+    {
+        var changes = new FileChanges();
+        var entry = changes.Edit(FindFile(client, changes)).Get(GetPath(client)) as JsonObject;
+        string[] line = [.. (entry?["command"] as JsonArray ?? entry?["args"] as JsonArray ?? []).Select(argument => argument?.ToString() ?? "")];
+
+        // An option's value can also be "mcp", and --data may precede the command name.
+        var name = line.Index().Where(a => a.Item == "mcp" && (a.Index == 0 || line[a.Index - 1] != "--data")).Select(a => a.Index).FirstOrDefault(-1);
+        var server = new ServerCommand(program, name < 0 ? [] : line[(name + 1)..]);
+        if (new ServerCommand(program, line).GetOption("--data") is { } data)
+        {
+            return server.WithDataDirectory(data);
+        }
+
+        return server with
+        {
+            DataDirectory = ((entry?["env"] ?? entry?["environment"]) as JsonObject)?["HYPERSPACE_DATA"]?.ToString(),
+        };
+    }
+
+    /// <summary>Creates the entry in the form that most clients use.</summary>
+    public static JsonObject CreateEntry(ServerCommand server) => new() { ["command"] = server.Line[0], ["args"] = ToArray(server.Line.Skip(1)) };
+
+    /// <inheritdoc/>
+    public void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
+    {
+        var (file, path) = (FindFile(client, changes), GetPath(client));
+        var state = changes.Read(file) is null ? "new" : "existing";
+        var editor = changes.Edit(file);
+        var (current, before) = (editor.Get(path) as JsonObject, editor.Text);
+        if (current is not null && (current["url"] ?? current["httpUrl"] ?? current["serverUrl"]) is not null)
+        {
+            throw new CommandException(
+                $"The '{ServerName}' entry in {file} connects over HTTP, and replacing it would discard its settings. Nothing was written. "
+                    + $"To replace it, run 'hyperspace mcp uninstall {client.Name}' first."
+            );
+        }
+
+        var entry = client.Name == McpClientConfiguration.OpenCode ? new() { ["type"] = "local", ["command"] = ToArray(server.Line) } : CreateEntry(server);
+        if (client.Name == McpClientConfiguration.Codex && current?["env_vars"] is null)
+        {
+            // Codex passes only a few standard variables, and those listed here, to a server.
+            entry["env_vars"] = ToArray(["HYPERSPACE_DATA", "HYPERSPACE_RUN", "DOTNET_ROOT"]);
+        }
+
+        editor.Set(path, entry);
+        if (editor.Text != before)
+        {
+            // The user's other settings are not shown, because they can contain secrets.
+            changes.Notes.Add($"This entry will be written to the {state} file {file}, under \"{client.ServersProperty}\":");
+            changes.Notes.Add($"  \"{ServerName}\": {entry.ToJsonString(JsonText.Plain)}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Uninstall(McpClientConfiguration client, FileChanges changes)
+    {
+        foreach (var file in client.Files)
+        {
+            changes.Edit(file).Remove(GetPath(client));
+        }
+    }
+
+    private static string[] GetPath(McpClientConfiguration client) => [client.ServersProperty, ServerName];
+
+    private static string FindFile(McpClientConfiguration client, FileChanges changes) =>
+        client.Files.FirstOrDefault(file => changes.Edit(file).Get(GetPath(client)) is not null)
+        ?? client.Files.FirstOrDefault(file => changes.Read(file) is not null)
+        ?? client.Files[^1];
+
+    private static JsonArray ToArray(IEnumerable<string> values) => new([.. values.Select(value => (JsonNode?)value)]);
+}

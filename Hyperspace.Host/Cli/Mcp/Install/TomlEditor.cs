@@ -1,0 +1,192 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Tomlyn.Parsing;
+using Tomlyn.Syntax;
+
+namespace Hyperspace.Host.Cli.Mcp.Install;
+
+/// <summary>Edits TOML, whether its tables are written as sections, dotted keys or inline tables. New tables become sections at the end of the file.</summary>
+/// <param name="file">The file's path, for error messages.</param>
+/// <param name="text">The file's contents.</param>
+internal sealed class TomlEditor(string file, string text) : ConfigurationEditor(file, text)
+{
+    /// <inheritdoc/>
+    protected override ConfigurationNode Parse()
+    {
+        var document = SyntaxParser.Parse(Source, sourceName: null, validate: true);
+        if (document.Diagnostics.FirstOrDefault(d => d.Kind == DiagnosticMessageKind.Error) is { } error)
+        {
+            throw Invalid($"invalid TOML at line {error.Span.Start.Line + 1}, column {error.Span.Start.Column + 1}: {error.Message}");
+        }
+
+        var root = new ConfigurationNode(null, ConfigurationNodeKind.Table) { NextKey = (0, "") };
+        AddLines(root, document.KeyValues);
+        foreach (var section in document.Tables)
+        {
+            var names = GetNames(section.Name!);
+            var table = GetOrAdd(
+                names[..^1].Aggregate(root, (parent, name) => GetOrAdd(parent, name) is var found && found.HasItems ? found.Children[^1] : found),
+                names[^1],
+                section is TableArraySyntax ? ConfigurationNodeKind.TableArray : ConfigurationNodeKind.Table
+            );
+            if (table.HasItems)
+            {
+                table.Children.Add(new ConfigurationNode(null, ConfigurationNodeKind.Table));
+                table = table.Children[^1];
+            }
+
+            // The blank line that precedes a header belongs to the section.
+            var (start, end) = (GetLineStart(section.OpenBracket!.Span.Offset), GetLineEnd(section.OpenBracket.Span.Offset));
+            table.Lines = (start > 0 && GetIndent(start - 1) is not null ? GetLineStart(start - 1) : start)..end;
+            table.NextKey = (end, "");
+            AddLines(table, section.Items);
+        }
+
+        return root;
+    }
+
+    /// <inheritdoc/>
+    protected override JsonNode? ReadScalar(ConfigurationNode node) => node.Scalar?.DeepClone();
+
+    /// <inheritdoc/>
+    protected override string Format(string? name, JsonNode value, string? indent) =>
+        (name is null ? "" : $"{FormatKey(name)} = ")
+        + value switch
+        {
+            JsonObject properties => $"{{ {string.Join(", ", properties.Select(p => Format(p.Key, p.Value!, null)))} }}",
+            JsonArray items => $"[{string.Join(", ", items.Select(item => Format(null, item!, null)))}]",
+            _ => value.GetValueKind() == JsonValueKind.String ? Quote(value.ToString()) : value.ToJsonString(),
+        };
+
+    /// <inheritdoc/>
+    protected override int SkipTrivia(int offset)
+    {
+        while (offset < Source.Length && (Source[offset] == '#' || char.IsWhiteSpace(Source[offset])))
+        {
+            offset = Source[offset] == '#' ? GetLineEnd(offset) : offset + 1;
+        }
+
+        return offset;
+    }
+
+    /// <inheritdoc/>
+    protected override void Insert(ConfigurationNode parent, string[] parentPath, string? name, JsonNode value)
+    {
+        if (parent.Kind is ConfigurationNodeKind.Object or ConfigurationNodeKind.Array)
+        {
+            base.Insert(parent, parentPath, name, value);
+        }
+        else if (name is null)
+        {
+            AppendSection($"[[{FormatKey(parentPath)}]]", value.AsObject());
+        }
+        else if (value is JsonObject table)
+        {
+            string[] path = [.. parentPath, name];
+            while (table.Count == 1 && table.First() is { Value: JsonObject inner } only)
+            {
+                (path, table) = ([.. path, only.Key], inner);
+            }
+
+            AppendSection($"[{FormatKey(path)}]", table);
+        }
+        else if (parent.NextKey is var (offset, prefix))
+        {
+            InsertLines(offset, [prefix + Format(name, value, null)]);
+        }
+        else
+        {
+            AppendSection($"[{FormatKey(parentPath)}]", new JsonObject { [name] = value.DeepClone() });
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override void Delete(ConfigurationNode parent, ConfigurationNode node)
+    {
+        if (parent.Kind is ConfigurationNodeKind.Object or ConfigurationNodeKind.Array)
+        {
+            base.Delete(parent, node);
+            return;
+        }
+
+        var lines = GetLines(node).OrderByDescending(range => range.Start.Value);
+        Splice(.., lines.Aggregate(Source, (rest, range) => rest[..range.Start] + rest[range.End..]));
+    }
+
+    private static IEnumerable<Range> GetLines(ConfigurationNode node) => node.Children.SelectMany(GetLines).Concat(node.Lines is { } own ? [own] : []);
+
+    private static ConfigurationNode GetOrAdd(ConfigurationNode parent, string name, ConfigurationNodeKind kind = ConfigurationNodeKind.Table)
+    {
+        if (parent.Find(name) is not { } child)
+        {
+            parent.Children.Add(child = new ConfigurationNode(name, kind));
+        }
+
+        return child;
+    }
+
+    private static string[] GetNames(KeySyntax key) =>
+        [.. key.DotKeys.Select(dotted => dotted.Key).Prepend(key.Key).Select(part => part is StringValueSyntax s ? s.Value! : GetToken(part!).Text!)];
+
+    private static SyntaxToken GetToken(SyntaxNode node) => node.Tokens(false).OfType<SyntaxToken>().First();
+
+    private static ConfigurationNode ToNode(string? name, SyntaxNode start, ValueSyntax value)
+    {
+        var token = GetToken(value);
+        var node = new ConfigurationNode(name, ConfigurationNodeKind.Scalar, GetToken(start).Span.Offset, token.Span.Offset);
+        switch (value)
+        {
+            case ArraySyntax array:
+                node = node with { Kind = ConfigurationNodeKind.Array, End = array.CloseBracket!.Span.Offset + 1 };
+                node.Children.AddRange(array.Items.Select(item => ToNode(null, item.Value!, item.Value!)));
+                return node;
+            case InlineTableSyntax table:
+                // A dotted key inside an inline table is treated as one name. An edit that would collide with it fails validation.
+                node = node with { Kind = ConfigurationNodeKind.Object, End = table.CloseBrace!.Span.Offset + 1 };
+                node.Children.AddRange(table.Items.Select(item => item.KeyValue!).Select(p => ToNode(string.Join('.', GetNames(p.Key!)), p.Key!, p.Value!)));
+                return node;
+        }
+
+        JsonNode? scalar = value switch
+        {
+            StringValueSyntax s => JsonValue.Create(s.Value),
+            BooleanValueSyntax b => JsonValue.Create(b.Value),
+            IntegerValueSyntax i => JsonValue.Create(i.Value),
+            FloatValueSyntax f when double.IsFinite(f.Value) => JsonValue.Create(f.Value),
+            _ => JsonValue.Create(token.Text),
+        };
+        return node with { Scalar = scalar, End = token.Span.Offset + token.Text!.Length };
+    }
+
+    private static string FormatKey(params string[] names) =>
+        string.Join('.', names.Select(name => name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-') ? name : Quote(name)));
+
+    // JSON's escapes cannot be reused, because TOML rejects escaped surrogate pairs.
+    private static string Quote(string value) =>
+        $"\"{string.Concat(value.Select(c => c is '"' or '\\' ? $"\\{c}" : char.IsControl(c) ? $"\\u{(int)c:X4}" : c.ToString()))}\"";
+
+    private void AddLines(ConfigurationNode section, IEnumerable<KeyValueSyntax> pairs)
+    {
+        foreach (var pair in pairs)
+        {
+            var names = GetNames(pair.Key!);
+            var node = ToNode(names[^1], pair.Key!, pair.Value!);
+            var (table, end) = (section, GetLineEnd(node.End));
+            node.Lines = GetLineStart(node.Start)..end;
+            table.NextKey = (end, "");
+            for (var depth = 1; depth < names.Length; depth++)
+            {
+                table = GetOrAdd(table, names[depth - 1]);
+                table.NextKey = (end, $"{FormatKey(names[..depth])}.");
+            }
+
+            table.Children.Add(node);
+        }
+    }
+
+    private void AppendSection(string header, JsonObject table) =>
+        InsertLines(Source.Length, [Source.Length == 0 ? header : NewLine + header, .. table.Select(p => Format(p.Key, p.Value!, null))]);
+
+    private void InsertLines(int offset, string[] lines) =>
+        Splice(offset..offset, (offset == 0 || Source[offset - 1] == '\n' ? "" : NewLine) + string.Join(NewLine, lines) + NewLine);
+}
