@@ -35,7 +35,34 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         Assert.Equal(2, (await QueryRunsAsync("code-change")).AsArray().Count);
     }
 
+    [ThoroughFact]
+    public async Task Run_goes_to_its_own_folders_circle_and_names_its_project_only_there()
+    {
+        foreach (var project in new[] { "webshop", "diary" })
+        {
+            var folder = _home.CreateSubdirectory($"{project}/.git").Parent!.FullName;
+            var transcript = (await File.ReadAllTextAsync(TranscriptReaderTests.PathOf("codex.jsonl")))
+                .Replace("/home/jane/src/acme-billing", folder.Replace('\\', '/'), StringComparison.Ordinal)
+                .Replace("Call the function", $"Call the function {project.Length}", StringComparison.Ordinal);
+            await File.WriteAllTextAsync(Path.Combine(_home.CreateSubdirectory("codex/archived_sessions").FullName, $"rollout-{project}.jsonl"), transcript);
+        }
+
+        await peer.CallAsync("circle.create", new JsonObject { ["name"] = "team" });
+        await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "private" });
+        await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team", ["folder"] = Path.Combine(_home.FullName, "webshop") });
+
+        Assert.Equal(["private diary", "team webshop"], await GetRecipientsAsync());
+        Assert.Equal(["team ", "team webshop"], await GetRecipientsAsync("--audience", "team"));
+        Assert.Equal(["public ", "public "], await GetRecipientsAsync("--audience", "public"));
+    }
+
     public void Dispose() => _home.Delete(recursive: true);
+
+    private async Task<IEnumerable<string>> GetRecipientsAsync(params string[] options) =>
+        JsonNode.Parse(await ImportAsync(["--json", .. options]))!["recipients"]!
+            .AsArray()
+            .Select(to => $"{to!["audience"]} {to["project"]}")
+            .Order(StringComparer.Ordinal);
 
     private void Copy(string sample, string path)
     {
@@ -49,7 +76,14 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
 
     private async Task<string> ImportAsync(params string[] options)
     {
-        var home = new Dictionary<string, string> { ["HOME"] = _home.FullName, ["USERPROFILE"] = _home.FullName };
+        var home = new Dictionary<string, string>
+        {
+            ["HOME"] = _home.FullName,
+            ["USERPROFILE"] = _home.FullName,
+            ["CODEX_HOME"] = Path.Combine(_home.FullName, "codex"),
+            ["CLAUDE_CONFIG_DIR"] = "",
+            ["XDG_CONFIG_HOME"] = "",
+        };
         var result = await Cli.RunAsync(home, ["learn", "import", .. options, "--data", peer.DataDirectory]);
         Assert.True(result.ExitCode == 0, result.Output + result.Errors);
         return result.Output;

@@ -36,7 +36,7 @@ public class TranscriptReaderTests
     [Fact]
     public void Claude_Code_transcript_yields_each_request_with_its_calls()
     {
-        var transcript = TranscriptReader.Read(ClaudeCode);
+        var transcript = Parse(ClaudeCode);
 
         Assert.Equal(0, transcript.SkippedLines);
         Assert.Equal([TranscriptRunOutcome.Corrected, TranscriptRunOutcome.Answered], transcript.Runs.Select(run => run.Ending));
@@ -49,7 +49,7 @@ public class TranscriptReaderTests
     [Fact]
     public void Codex_rollout_yields_each_request_with_its_calls()
     {
-        var run = Assert.Single(TranscriptReader.Read(Codex).Runs);
+        var run = Assert.Single(Parse(Codex).Runs);
 
         Assert.Equal("Call the function in greet.py greeting", run.Request);
         Assert.Equal("The function in greet.py is called greeting now.", run.Answer);
@@ -63,7 +63,7 @@ public class TranscriptReaderTests
     {
         foreach (var traces in new[] { Traces, Traces.Replace("\n", "", StringComparison.Ordinal) + "\n" })
         {
-            var run = Assert.Single(TranscriptReader.Read(Encoding.UTF8.GetBytes(traces)).Runs);
+            var run = Assert.Single(Parse(Encoding.UTF8.GetBytes(traces)).Runs);
             Assert.Equal(("Weather in Paris?", "Rain."), (run.Request, run.Answer));
             Assert.Equal(
                 [("TIMEOUT: no answer", false, 100), ("rain", true, 1500)],
@@ -76,6 +76,7 @@ public class TranscriptReaderTests
     [Theory]
     [InlineData("""{"type":"turn_aborted","reason":"interrupted"}""", 0)]
     [InlineData("""{"type":"user_message","message":"no, the other one"}""", 0.4)]
+    [InlineData("""{"type":"task_complete","error":{"message":"Quota exceeded."}}""", 0)]
     [InlineData("""{"type":"user_message","message":"now the next one"}""", 0.9)]
     public void Reward_is_derived_from_how_the_run_ended(string next, double reward)
     {
@@ -86,6 +87,7 @@ public class TranscriptReaderTests
                 """{"type":"user_message","message":"list it"}""",
                 """{"type":"function_call","name":"shell","arguments":"{\"command\":[\"ls\"]}","call_id":"a"}""",
                 """{"type":"function_call_output","call_id":"a","output":"{\"output\":\"x\",\"metadata\":{\"exit_code\":0}}"}""",
+                """{"type":"agent_message","message":"There is one file."}""",
                 next,
             }.Select(payload =>
             {
@@ -94,7 +96,7 @@ public class TranscriptReaderTests
             })
         );
 
-        Assert.Equal(reward, TranscriptRunConverter.EstimateReward(Assert.Single(TranscriptReader.Read(Encoding.UTF8.GetBytes(lines)).Runs)));
+        Assert.Equal(reward, TranscriptRunConverter.EstimateReward(Assert.Single(Parse(Encoding.UTF8.GetBytes(lines)).Runs)));
     }
 
     [Fact]
@@ -102,13 +104,13 @@ public class TranscriptReaderTests
     {
         var lines = Encoding.UTF8.GetString(Codex).Split('\n');
         var untilItsLastCall = string.Join('\n', lines.TakeWhile(line => !line.Contains("AgentMessage", StringComparison.Ordinal)));
-        Assert.Empty(TranscriptReader.Read(Encoding.UTF8.GetBytes(untilItsLastCall)).Runs);
+        Assert.Empty(Parse(Encoding.UTF8.GetBytes(untilItsLastCall)).Runs);
     }
 
     [Fact]
     public void Recorded_run_contains_no_paths_or_names()
     {
-        foreach (var run in new[] { ClaudeCode, Codex }.SelectMany(file => TranscriptReader.Read(file).Runs))
+        foreach (var run in new[] { ClaudeCode, Codex }.SelectMany(file => Parse(file).Runs))
         {
             var recorded = TranscriptRunConverter
                 .ToRecordParameters(run, null, new PersonalDataRedactor([.. run.Locations, "git@github.com:acme-corp/acme-billing.git", "Jane Doe"]))
@@ -154,9 +156,15 @@ public class TranscriptReaderTests
         }
     }
 
+    internal static Transcript Parse(byte[] file)
+    {
+        using var stream = new MemoryStream(file);
+        return TranscriptReader.Read(stream);
+    }
+
     private static void Read(byte[] file)
     {
-        foreach (var run in TranscriptReader.Read(file).Runs)
+        foreach (var run in Parse(file).Runs)
         {
             Assert.NotEmpty(TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations))["steps"]!.AsArray());
         }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
@@ -48,6 +49,7 @@ internal static partial class ImportCommand
         });
         var yes = new Option<bool>("--yes", "-y") { Description = "Record the runs without asking for confirmation." };
         var audience = LearningCommands.CreateAudienceOption();
+        audience.Description = "The recipients: private, public or a circle's name (default: the circle of each run's folder, or private if there is none).";
         var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.")
         {
             from,
@@ -62,11 +64,12 @@ internal static partial class ImportCommand
                 using var client = ApiClient.ForDataDirectory(data);
                 var imported = new ImportedRuns(data);
                 var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+                var folders = TranscriptFolders.GetDefaults(home, Environment.GetEnvironmentVariable);
                 FoundRuns found;
                 var previews = new List<PreviewedRun>();
                 using (ProgressIndicator.Start("Reading transcripts"))
                 {
-                    found = await FindRunsAsync(TranscriptFolders.Find(parsed.GetValue(from), home), imported, parsed.GetValue(limit), cancellationToken);
+                    found = FindRuns(TranscriptFolders.Find(parsed.GetValue(from), folders), imported, parsed.GetValue(limit), cancellationToken);
                     foreach (var run in found.Runs)
                     {
                         if (await PreviewAsync(client, run, parsed.GetValue(taskType), parsed.GetValue(audience), cancellationToken) is { } preview)
@@ -108,7 +111,8 @@ internal static partial class ImportCommand
                 }
                 else if (found.Files == 0)
                 {
-                    Console.Out.WriteLine("No Claude Code or Codex transcripts found in your home directory. Specify transcripts with --from.");
+                    var searched = parsed.GetValue(from) ?? string.Join(", ", folders);
+                    Console.Out.WriteLine($"No transcripts found in {searched}. Specify transcripts with --from.");
                 }
 
                 return 0;
@@ -118,12 +122,14 @@ internal static partial class ImportCommand
     }
 
     /// <summary>Finds the newest runs that have not been imported yet.</summary>
-    private static async Task<FoundRuns> FindRunsAsync(IEnumerable<FileInfo> files, ImportedRuns imported, int limit, CancellationToken cancellationToken)
+    private static FoundRuns FindRuns(IEnumerable<FileInfo> files, ImportedRuns imported, int limit, CancellationToken cancellationToken)
     {
         var runs = new Dictionary<string, TranscriptRun>(StringComparer.Ordinal);
         var (read, skipped, alreadyImported) = (0, 0, 0);
         foreach (var file in files)
         {
+            cancellationToken.ThrowIfCancellationRequested();
+
             // No run in a file is newer than the file's last write time, so older files can be skipped.
             if (runs.Count >= limit && runs.Values.OrderByDescending(run => run.At).ElementAt(limit - 1).At > file.LastWriteTimeUtc)
             {
@@ -133,11 +139,11 @@ internal static partial class ImportCommand
             Transcript transcript;
             try
             {
-                transcript = TranscriptReader.Read(await TranscriptFolders.ReadAsync(file, cancellationToken));
+                transcript = TranscriptFolders.Read(file);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                await Console.Error.WriteLineAsync($"Skipped {file.FullName}: {e.Message}");
+                Console.Error.WriteLine($"Skipped {file.FullName}: {e.Message}");
                 continue;
             }
 
@@ -172,11 +178,22 @@ internal static partial class ImportCommand
             taskType,
             new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations))
         );
+
+        // The run's own folder selects the audience, so that a run from one project does not go to another project's circle.
+        parameters["folder"] = run.Folder is { } folder && LocalUserIdentifiers.IsLocal(folder) ? folder : null;
         parameters.WithAudience(audience)["privateTaskType"] = true;
         try
         {
-            var preview = (await client.CallAsync("selfImproving.preview", parameters, cancellationToken))!.AsObject();
-            return new PreviewedRun(run.Id, parameters, preview, RunLessons.Extract([.. preview["run"]!["steps"]!.AsArray().Select(step => step!)]));
+            var preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
+            if (!await CanNameProjectAsync(client, (string)parameters["folder"]!, (string)preview["audience"]!, cancellationToken))
+            {
+                parameters.Remove("folder");
+                parameters["audience"] = preview["audience"]!.DeepClone();
+                preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
+            }
+
+            var lessons = RunLessons.Extract([.. preview["run"]!["steps"]!.AsArray().Select(step => step!)]);
+            return new PreviewedRun(run.Id, parameters, preview, lessons, ProjectNames.Find((string?)parameters["folder"]));
         }
         catch (CommandException e) when (e.Code is not null)
         {
@@ -184,6 +201,15 @@ internal static partial class ImportCommand
             return null;
         }
     }
+
+    /// <summary>Returns whether an audience may learn the name of a folder's repository. Only this peer and the folder's default circle may.</summary>
+    private static async Task<bool> CanNameProjectAsync(ApiClient client, string folder, string audience, CancellationToken cancellationToken) =>
+        audience switch
+        {
+            "private" => true,
+            "public" => false,
+            _ => audience == (string?)(await client.CallAsync("circle.getDefault", new JsonObject { ["folder"] = folder }, cancellationToken))!["audience"],
+        };
 
     private static async Task RecordAsync(ApiClient client, IEnumerable<PreviewedRun> runs, ImportedRuns imported, CancellationToken cancellationToken)
     {
@@ -202,6 +228,7 @@ internal static partial class ImportCommand
                     ["execution"] = recorded.DeepClone(),
                     ["outcome"] = "success",
                     ["audience"] = run.Preview["audience"]!.DeepClone(),
+                    ["folder"] = run.Parameters["folder"]?.DeepClone(),
                     ["insights"] = new JsonArray([.. run.Lessons.Select(lesson => (JsonNode?)lesson)]),
                 };
                 await client.CallAsync("learning.reflect", reflection, cancellationToken);

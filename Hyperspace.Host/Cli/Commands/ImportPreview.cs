@@ -18,7 +18,8 @@ internal sealed record FoundRuns(IReadOnlyList<TranscriptRun> Runs, int Files, i
 /// <param name="Parameters">The parameters of the API call that records the run.</param>
 /// <param name="Preview">The result of <c>selfImproving.preview</c>.</param>
 /// <param name="Lessons">The lessons to add to the playbook, one sentence each.</param>
-internal sealed record PreviewedRun(string Id, JsonObject Parameters, JsonObject Preview, IReadOnlyList<string> Lessons)
+/// <param name="Project">The repository name that is shared with the run and its lessons, or null if none is shared.</param>
+internal sealed record PreviewedRun(string Id, JsonObject Parameters, JsonObject Preview, IReadOnlyList<string> Lessons, string? Project)
 {
     public string TaskType => Parameters["taskType"]!.GetValue<string>();
 }
@@ -32,6 +33,9 @@ internal static partial class ImportPreview
         {
             ["recorded"] = recorded,
             ["runs"] = new JsonArray([.. runs.Select(run => run.Preview["run"]!.DeepClone())]),
+            ["recipients"] = new JsonArray([
+                .. runs.Select(run => new JsonObject { ["audience"] = run.Preview["audience"]!.DeepClone(), ["project"] = run.Project }),
+            ]),
             ["lessons"] = new JsonArray([.. GetDistinctLessons(runs).Select(lesson => (JsonNode?)lesson)]),
             ["files"] = found.Files,
             ["skippedLines"] = found.SkippedLines,
@@ -55,6 +59,8 @@ internal static partial class ImportPreview
             }
 
             Console.Out.WriteLine($"  = {FormatLine(shared["output"], maxLength)}");
+            var project = run.Project is null ? "" : $", with the project name '{run.Project}'";
+            Console.Out.WriteLine($"  For {LearningCommands.DescribeAudience(run.Preview["audience"])}{project}.");
         }
     }
 
@@ -80,10 +86,12 @@ internal static partial class ImportPreview
             Console.Out.WriteLine($"• {Print.EscapeLine(lesson)}");
         }
 
-        if (runs is [{ Preview: var first }, ..])
+        if (runs.Count > 0)
         {
-            var outlines = first["outline"] is null ? "" : " The public receives an outline of each run, without its text or task type.";
-            Console.Out.WriteLine($"Audience of the runs and lessons: {LearningCommands.DescribeAudience(first["audience"])}.{outlines}");
+            var audiences = runs.CountBy(run => LearningCommands.DescribeAudience(run.Preview["audience"])).Select(to => $"{to.Key} ({to.Value} runs)");
+            var hasOutlines = runs.Any(run => run.Preview["outline"] is not null);
+            var outlines = hasOutlines ? " The public receives an outline of each run, without its text or task type." : "";
+            Console.Out.WriteLine($"Audience of the runs and lessons: {string.Join(", ", audiences)}.{outlines}");
         }
     }
 

@@ -5,12 +5,15 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Parses the lines of a Claude Code transcript. <c>user</c> lines hold user input and tool results, and <c>assistant</c> lines hold model output and tool
-/// calls. The format is undocumented, so unrecognized content is skipped.
+/// Parses the lines of a Claude Code transcript. <c>user</c> lines hold user input, tool results and notifications, and <c>assistant</c> lines hold model
+/// output and tool calls. The format is undocumented, so unrecognized content is skipped.
 /// </summary>
-internal static partial class ClaudeCodeTranscriptParser
+internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
 {
-    public static void Read(JsonElement line, RunCollector runs)
+    // A slash command is a request only if the model responds to it. Local commands, such as /compact, leave the current run open.
+    private (string Text, DateTimeOffset? At)? _command;
+
+    public void Read(JsonElement line)
     {
         // Skip subagents, because their requests come from the agent and not from the user.
         if (line.IsTrue("isSidechain"))
@@ -18,65 +21,127 @@ internal static partial class ClaudeCodeTranscriptParser
             return;
         }
 
-        runs.AddLocation(line.FindString("cwd"));
+        runs.AddFolder(line.FindString("cwd"));
         var at = line.FindTimestamp("timestamp");
-        var content = line.FindMember("message")?.FindMember("content");
-        switch (line.FindString("type"))
+        switch (line.FindString("type"), line.FindMember("message"))
         {
-            case "user" when !line.IsTrue("isMeta") && !line.IsTrue("isCompactSummary"):
-                ReadUser(content, at, runs);
+            case ("user", { } message) when !line.IsTrue("isCompactSummary"):
+                ReadUser(line, message.FindMember("content"), at);
                 break;
-            case "assistant":
-                ReadAssistant(content, at, runs);
-                if (line.IsTrue("isApiErrorMessage"))
-                {
-                    runs.End(TranscriptRunOutcome.Failed);
-                }
-
+            case ("assistant", { } message):
+                ReadAssistant(line, message, at);
+                break;
+            case ("attachment", _) when line.FindMember("attachment") is { } queued && queued.FindString("type") == "queued_command":
+                ReadNotification(queued.FindMember("prompt").JoinTextBlocks(), at);
                 break;
         }
     }
 
-    private static void ReadUser(JsonElement? content, DateTimeOffset? at, RunCollector runs)
+    private void ReadUser(JsonElement line, JsonElement? content, DateTimeOffset? at)
     {
-        foreach (var result in content.EnumerateItems().Where(block => block.FindString("type") == "tool_result"))
-        {
-            runs.AddToolResult(
-                result.FindString("tool_use_id") ?? "",
-                StripErrorTags(result.FindMember("content").JoinTextBlocks()),
-                !result.IsTrue("is_error"),
-                at
-            );
-        }
-
+        var results = content.EnumerateItems().Where(block => block.FindString("type") == "tool_result").ToList();
+        results.ForEach(result => ReadResult(line, result, at));
         var text = content.JoinTextBlocks().Trim();
         if (text.StartsWith("[Request interrupted by user", StringComparison.Ordinal))
         {
             runs.End(TranscriptRunOutcome.Interrupted);
         }
-        else if (text.StartsWith("<command-", StringComparison.Ordinal))
+        else if (ReadNotification(text, at))
         {
-            runs.AddRequest(string.Join(' ', Command().Matches(text).Select(part => part.Groups[1].Value)).Trim(), at);
+            _command = null;
         }
-        // Other tags contain text that Claude Code inserted.
-        else if (text.Length > 0 && !Tag().IsMatch(text[..Math.Min(text.Length, 64)]))
+        else if (line.FindMember("origin")?.FindString("kind") is not (null or "human") || (line.IsTrue("isMeta") && line.FindString("turnOrigin") is not null))
         {
-            runs.AddRequest(text, at);
+            // A timer or another agent started this turn.
+            _command = null;
+            runs.Break();
+        }
+        else if (results.Count == 0 && !line.IsTrue("isMeta"))
+        {
+            ReadRequest(content, text, at);
         }
     }
 
-    private static string StripErrorTags(string output) =>
-        output.Replace("<tool_use_error>", "", StringComparison.Ordinal).Replace("</tool_use_error>", "", StringComparison.Ordinal);
-
-    private static void ReadAssistant(JsonElement? content, DateTimeOffset? at, RunCollector runs)
+    private void ReadRequest(JsonElement? content, string text, DateTimeOffset? at)
     {
-        foreach (var block in content.EnumerateItems())
+        var blocks = content is { ValueKind: JsonValueKind.Array } ? content.EnumerateItems().Select(block => block.FindString("text") ?? "") : [text];
+        var request = string.Join('\n', blocks.Select(InjectedText.Remove).Where(written => written.Length > 0));
+        if (text.StartsWith("<command-", StringComparison.Ordinal))
         {
-            if (block.FindString("type") == "tool_use")
+            _command = (string.Join(' ', CommandPart().Matches(text).Select(part => part.Groups[1].Value)).Trim(), at);
+        }
+        // A message that has only an image or a selection is still a new request.
+        else if (request.Length > 0 || !LocalOutput().IsMatch(text))
+        {
+            _command = null;
+            runs.AddRequest(request, at);
+        }
+    }
+
+    private void ReadResult(JsonElement line, JsonElement result, DateTimeOffset? at)
+    {
+        var (id, details) = (result.FindString("tool_use_id") ?? "", line.FindMember("toolUseResult") ?? default);
+        var isError = result.IsTrue("is_error");
+
+        // A subagent's report is wrapped in instructions for the model, but the details have the report alone.
+        var content = details.FindString("agentId") is null ? result.FindMember("content") : details.FindMember("content");
+        var text = Markup().Replace(content.JoinTextBlocks(), "");
+        if (isError && (line.FindString("toolDenialKind") is not null || Denial().IsMatch(text)))
+        {
+            runs.Deny(id);
+        }
+        // The result of a background task arrives later, in a notification.
+        else if (details.FindString("backgroundTaskId") is null && !details.IsTrue("isAsync"))
+        {
+            runs.AddToolResult(id, text, !isError && !details.IsTrue("interrupted"), at);
+        }
+    }
+
+    /// <summary>Records the result of a background task. Returns false if the text is not a task notification.</summary>
+    private bool ReadNotification(string text, DateTimeOffset? at)
+    {
+        if (!text.StartsWith("<task-notification>", StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var fields = NotificationField().Matches(text).ToLookup(field => field.Groups[1].Value, field => field.Groups[2].Value);
+        if (fields["status"].FirstOrDefault() is ("completed" or "failed") and var status)
+        {
+            runs.AddToolResult(fields["tool-use-id"].FirstOrDefault() ?? "", fields["summary"].FirstOrDefault() ?? "", status == "completed", at);
+        }
+
+        return true;
+    }
+
+    private void ReadAssistant(JsonElement line, JsonElement message, DateTimeOffset? at)
+    {
+        // Claude Code writes synthetic messages itself, for example when it resumes an unfinished turn.
+        var isError = line.IsTrue("isApiErrorMessage");
+        if (!isError && message.FindString("model") == "<synthetic>")
+        {
+            return;
+        }
+
+        if (_command is { } command)
+        {
+            runs.AddRequest(command.Text, command.At);
+            _command = null;
+        }
+
+        if (isError)
+        {
+            runs.End(TranscriptRunOutcome.Failed);
+            return;
+        }
+
+        foreach (var block in message.FindMember("content").EnumerateItems())
+        {
+            if (block.FindString("type") == "tool_use" && block.FindString("name") is { } name && AgentTools.IsWork(name))
             {
-                runs.AddToolCall(block.FindString("id") ?? "", block.FindString("name") ?? "", block.FindMember("input") ?? default, at);
+                runs.AddToolCall(block.FindString("id") ?? "", name, block.FindMember("input") ?? default, at);
             }
-            else if (block.FindString("type") == "text")
+            else if (block.FindString("type") == "text" && message.FindString("stop_reason") != "tool_use")
             {
                 runs.AddReply(block.FindString("text") ?? "");
             }
@@ -84,8 +149,18 @@ internal static partial class ClaudeCodeTranscriptParser
     }
 
     [GeneratedRegex(@"<command-(?:name|args)>/?([^<]*)", RegexOptions.CultureInvariant)]
-    private static partial Regex Command();
+    private static partial Regex CommandPart();
 
-    [GeneratedRegex(@"^<[a-z]+(?:-[a-z]+)+>", RegexOptions.CultureInvariant)]
-    private static partial Regex Tag();
+    [GeneratedRegex(@"^<(?:local-command-|bash-|system-reminder|user-prompt-submit-hook|user-memory-input)", RegexOptions.CultureInvariant)]
+    private static partial Regex LocalOutput();
+
+    [GeneratedRegex(@"</?tool_use_error>|\s*<system-reminder>.*?(?:</system-reminder>|\z)", RegexOptions.Singleline | RegexOptions.CultureInvariant)]
+    private static partial Regex Markup();
+
+    // Older versions do not write toolDenialKind.
+    [GeneratedRegex(@"^(?:The user doesn't want to |Claude requested permissions |Permission to use |\[Request interrupted)", RegexOptions.CultureInvariant)]
+    private static partial Regex Denial();
+
+    [GeneratedRegex(@"<(tool-use-id|status|summary)>([^<]*)", RegexOptions.CultureInvariant)]
+    private static partial Regex NotificationField();
 }

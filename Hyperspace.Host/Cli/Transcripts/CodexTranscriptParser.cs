@@ -5,83 +5,200 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Parses the lines of a Codex rollout file. <c>session_meta</c> and <c>turn_context</c> hold the working directory, <c>response_item</c> holds model output
-/// and tool calls, and <c>event_msg</c> holds user input (codex-rs/protocol: RolloutItem, ResponseItem, EventMsg).
+/// Parses the lines of a Codex rollout file (codex-rs/protocol: RolloutItem, ResponseItem, EventMsg). A <c>response_item</c> is what the model sent or
+/// received, and has no status. An <c>event_msg</c> is what the user saw: requests, replies and the status of each call. Injected context and compaction
+/// summaries appear only as response items.
 /// </summary>
-internal static partial class CodexTranscriptParser
+internal sealed partial class CodexTranscriptParser(RunCollector runs)
 {
-    private const string OutputMarker = "\nOutput:\n";
+    private readonly Dictionary<string, string> _toolNames = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, bool> _statuses = new(StringComparer.Ordinal);
 
-    public static void Read(JsonElement line, JsonElement payload, RunCollector runs)
+    // Maps the session ID of a running command to the call that started it, and a write_stdin call to that session's call.
+    private readonly Dictionary<string, string> _runningCommands = new(StringComparer.Ordinal);
+    private bool _isSubagent;
+
+    public void Read(JsonElement line, JsonElement payload)
     {
-        var at = line.FindTimestamp("timestamp");
-        switch (line.FindString("type"), payload.FindString("type"))
+        // A subagent's rollout repeats its parent's history, and its requests come from the agent.
+        var type = line.FindString("type");
+        _isSubagent |=
+            type == "session_meta"
+            && payload.FindMember("source") is { } source
+            && (source.FindMember("subagent") ?? source.FindMember("internal")) is not null;
+        if (_isSubagent)
         {
-            case ("session_meta" or "turn_context", _):
-                runs.AddLocation(payload.FindString("cwd"));
+            return;
+        }
+
+        switch (type)
+        {
+            case "session_meta" or "turn_context":
+                runs.AddFolder(payload.FindString("cwd"));
                 runs.AddLocation(payload.FindMember("git")?.FindString("repository_url"));
                 break;
-            case ("event_msg", "user_message"):
-                runs.AddRequest(payload.FindString("message") ?? "", at);
+            case "event_msg":
+                ReadEvent(payload.FindString("type") == "item_completed" ? payload.FindMember("item") ?? default : payload, line.FindTimestamp("timestamp"));
                 break;
-            // Since 2026, a user message is logged as a regular item.
-            case ("event_msg", "item_completed") when payload.FindMember("item") is { } item && item.FindString("type") == "UserMessage":
-                runs.AddRequest(item.FindMember("content").JoinTextBlocks(), at);
+            case "response_item":
+                ReadResponseItem(payload, line.FindTimestamp("timestamp"));
                 break;
-            case ("event_msg", "turn_aborted"):
+        }
+    }
+
+    /// <summary>Reads an event or a completed item. Items have capitalized types, and replace the equivalent events of older versions.</summary>
+    private void ReadEvent(JsonElement item, DateTimeOffset? at)
+    {
+        switch (item.FindString("type"))
+        {
+            case "user_message" or "UserMessage":
+                runs.AddRequest(InjectedText.Remove(GetMessage(item)), at);
+                break;
+            case "agent_message" or "AgentMessage" when item.FindString("phase") != "commentary":
+                runs.AddReply(GetMessage(item));
+                break;
+            case "turn_aborted":
                 runs.End(TranscriptRunOutcome.Interrupted);
                 break;
-            case ("event_msg", "error"):
+            case "error":
                 runs.End(TranscriptRunOutcome.Failed);
                 break;
-            case ("response_item", "message") when payload.FindString("role") == "assistant":
-                runs.AddReply(payload.FindMember("content").JoinTextBlocks());
+            case "task_complete":
+                runs.End(item.FindMember("error") is { ValueKind: JsonValueKind.Object } ? TranscriptRunOutcome.Failed : TranscriptRunOutcome.Answered);
                 break;
-            case ("response_item", "function_call"):
-                runs.AddToolCall(GetCallId(payload), payload.FindString("name") ?? "", TranscriptReader.ParseOrString(payload.FindString("arguments")), at);
+            case "CommandExecution" when item.FindString("source") != "user_shell" && item.FindMember("exit_code") is { ValueKind: JsonValueKind.Number }:
+                var command = item.FindMember("command").EnumerateItems().LastOrDefault();
+                var input = JsonSerializer.SerializeToElement(new { cmd = command.ValueKind == JsonValueKind.String ? command.GetString() : null });
+                ReadStatus(item, "exec_command", input, item.FindString("aggregated_output"), at);
                 break;
-            case ("response_item", "custom_tool_call"):
-                runs.AddToolCall(GetCallId(payload), payload.FindString("name") ?? "", payload.FindMember("input") ?? default, at);
+            case "FileChange":
+                ReadStatus(item, "apply_patch", item.FindMember("changes") ?? default, item.FindString("stdout") + item.FindString("stderr"), at);
                 break;
-            case ("response_item", "local_shell_call"):
-                runs.AddToolCall(GetCallId(payload), "local_shell", payload.FindMember("action") ?? default, at);
+            case "McpToolCall":
+                var result = item.FindMember("error")?.FindString("message") ?? (item.FindMember("result")?.FindMember("content")).JoinTextBlocks();
+                ReadStatus(item, $"mcp__{item.FindString("server")}__{item.FindString("tool")}", item.FindMember("arguments") ?? default, result, at);
                 break;
-            case ("response_item", "web_search_call"):
-                // The model provider runs the search, so the transcript has no result line.
-                runs.AddToolCall(GetCallId(payload), "web_search", payload.FindMember("action") ?? default, at);
-                runs.AddToolResult(GetCallId(payload), "", payload.FindString("status") != "failed", at);
-                break;
-            case ("response_item", "function_call_output" or "custom_tool_call_output"):
-                ReadOutput(payload, at, runs);
+            case "mcp_tool_call_end":
+                _statuses[GetCallId(item)] = item.FindMember("result")?.FindMember("Ok") is { } returned && !returned.IsTrue("isError");
                 break;
         }
     }
 
-    private static string GetCallId(JsonElement payload) => payload.FindString("call_id") ?? payload.FindString("id") ?? "";
-
-    /// <summary>
-    /// Reads a tool's output, which is a string, a list of text blocks, or an object that wraps either. The output of a shell command includes its exit code.
-    /// </summary>
-    private static void ReadOutput(JsonElement payload, DateTimeOffset? time, RunCollector runs)
+    /// <summary>Records a call's status. A call that a script or a review made has no response item, so this method adds the call too.</summary>
+    private void ReadStatus(JsonElement item, string tool, JsonElement input, string? output, DateTimeOffset? at)
     {
-        var output = payload.FindMember("output");
-        var text = output is { ValueKind: JsonValueKind.Object } whole ? whole.FindMember("content").JoinTextBlocks() : output.JoinTextBlocks();
-        var ok = output?.FindMember("success") is not { ValueKind: JsonValueKind.False };
-        if (TranscriptReader.ParseOrString(text) is { ValueKind: JsonValueKind.Object } inner && inner.FindString("output") is { } printed)
+        var (id, status) = (GetCallId(item), item.FindString("status"));
+        AddCall(id, tool, input, at);
+        _statuses[id] = status == "completed";
+        if (status == "declined" || (status != "completed" && tool != "exec_command" && Denial().IsMatch(output ?? "")))
         {
-            var code = inner.FindMember("metadata")?.FindMember("exit_code");
-            ok &= code is not { ValueKind: JsonValueKind.Number } || code.Value.GetRawText() == "0";
-            text = printed;
+            runs.Deny(id);
         }
-        else if (ExitCode().Match(text) is { Success: true } exit)
+        else
         {
-            ok &= exit.Groups[1].Value == "0";
-            text = text[(text.IndexOf(OutputMarker, StringComparison.Ordinal) is >= 0 and var at ? at + OutputMarker.Length : 0)..];
+            runs.AddToolResult(id, output ?? "", status == "completed", at);
         }
-
-        runs.AddToolResult(GetCallId(payload), text, ok, time);
     }
 
-    [GeneratedRegex(@"^(?:[^\n]*\n){0,4}?(?:Exit code:|Process exited with code) (-?\d+)", RegexOptions.CultureInvariant)]
-    private static partial Regex ExitCode();
+    private void ReadResponseItem(JsonElement item, DateTimeOffset? at)
+    {
+        var id = GetCallId(item);
+        switch (item.FindString("type"))
+        {
+            case "function_call":
+                var arguments = TranscriptReader.ParseOrString(item.FindString("arguments"));
+                AddCall(id, GetToolName(item), arguments, at);
+                if (_toolNames[id] == "write_stdin" && _runningCommands.TryGetValue(arguments.FindMember("session_id")?.GetRawText() ?? "", out var started))
+                {
+                    _runningCommands[id] = started;
+                }
+
+                break;
+            case "custom_tool_call":
+                AddCall(id, GetToolName(item), item.FindMember("input") ?? default, at);
+                break;
+            case "local_shell_call":
+                AddCall(id, "local_shell", item.FindMember("action") ?? default, at);
+                break;
+            case "web_search_call":
+                // The model provider runs the search, so the transcript has no result line and sometimes no ID.
+                runs.AddToolCall(id, "web_search", item.FindMember("action") ?? default, at);
+                runs.AddToolResult(id, "", item.FindString("status") != "failed", at);
+                break;
+            case "function_call_output" or "custom_tool_call_output":
+                ReadOutput(id, item.FindMember("output"), at);
+                break;
+        }
+    }
+
+    private void AddCall(string id, string tool, JsonElement input, DateTimeOffset? at)
+    {
+        if (_toolNames.TryAdd(id, tool) && AgentTools.IsWork(tool))
+        {
+            runs.AddToolCall(id, tool, input, at);
+        }
+    }
+
+    /// <summary>Reads a tool's output, which is a string, a list of text blocks, or an object that wraps either.</summary>
+    private void ReadOutput(string id, JsonElement? output, DateTimeOffset? at)
+    {
+        var tool = _toolNames.GetValueOrDefault(id, "");
+        var text = output is { ValueKind: JsonValueKind.Object } whole ? whole.FindMember("content").JoinTextBlocks() : output.JoinTextBlocks();
+        var header = OutputHeader().Match(text);
+        var exitCode = header.Groups["exit"].Success ? header.Groups["exit"].Value : null;
+        text = text[header.Length..];
+        if (!header.Success && TranscriptReader.ParseOrString(text) is var json && json.FindMember("metadata")?.FindMember("exit_code") is { } code)
+        {
+            (text, exitCode) = (json.FindString("output") ?? "", code.GetRawText());
+        }
+
+        id = exitCode is null ? id : _runningCommands.GetValueOrDefault(id, id);
+        bool? ok =
+            exitCode is not null ? exitCode == "0"
+            : _statuses.TryGetValue(id, out var status) ? status
+            : null;
+        if (header.Groups["session"].Success)
+        {
+            _runningCommands[header.Groups["session"].Value] = _runningCommands.GetValueOrDefault(id, id);
+        }
+        else if (ok != true && exitCode is null && Denial().IsMatch(text))
+        {
+            runs.Deny(id);
+        }
+        else if ((ok ?? InferStatus(tool, text, output)) is { } isOk)
+        {
+            runs.AddToolResult(id, text, isOk, at);
+        }
+    }
+
+    /// <summary>Infers the status of a call that has no exit code and no status event. Returns null for an MCP tool, whose errors look like results.</summary>
+    private static bool? InferStatus(string tool, string text, JsonElement? output) =>
+        output?.FindMember("success") is { } success ? success.ValueKind == JsonValueKind.True
+        : tool == "apply_patch" ? text.StartsWith("Success", StringComparison.Ordinal)
+        : AgentTools.IsShell(tool) || Failure().IsMatch(text) ? false
+        : AgentTools.IsBuiltIn(tool) ? true
+        : null;
+
+    private static string GetCallId(JsonElement item) => item.FindString("call_id") ?? item.FindString("id") ?? "";
+
+    private static string GetMessage(JsonElement item) => item.FindString("message") ?? item.FindMember("content").JoinTextBlocks();
+
+    /// <summary>Returns a tool's name. An MCP tool gets the name that it has in Claude Code, so that both agents' lessons match.</summary>
+    private static string GetToolName(JsonElement call) =>
+        call.FindString("namespace") is { } server && server.StartsWith("mcp__", StringComparison.Ordinal)
+            ? $"{server.TrimEnd('_')}__{call.FindString("name")}"
+            : call.FindString("name") ?? "";
+
+    [GeneratedRegex(
+        @"\A(?:(?:(?:Exit code:|Process exited with code) (?<exit>-?\d+)|Process running with session ID (?<session>\d+)"
+            + @"|(?:Chunk ID|Wall time|Original token count|Total output lines): [^\n]*)\n)+(?:Output:\n?)?",
+        RegexOptions.CultureInvariant
+    )]
+    private static partial Regex OutputHeader();
+
+    [GeneratedRegex(@"\A(?:[^\n]{0,80}(?:(?:rejected|aborted) by user|Rejected\()|user (?:rejected|cancelled) MCP|aborted\z)", RegexOptions.CultureInvariant)]
+    private static partial Regex Denial();
+
+    [GeneratedRegex(@"\A(?:unsupported (?:custom tool )?call|failed to |unable to |tool call error|err: )", RegexOptions.CultureInvariant)]
+    private static partial Regex Failure();
 }

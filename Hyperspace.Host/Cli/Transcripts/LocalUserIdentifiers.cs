@@ -27,7 +27,7 @@ internal static partial class LocalUserIdentifiers
     /// <summary>
     /// Returns whether a folder is an absolute path on this machine. Folder names come from untrusted transcripts, so a network path must never be opened.
     /// </summary>
-    private static bool IsLocal(string folder) =>
+    public static bool IsLocal(string folder) =>
         Path.IsPathFullyQualified(folder)
         && !folder.StartsWith(@"\\", StringComparison.Ordinal)
         && !folder.StartsWith("//", StringComparison.Ordinal)

@@ -7,16 +7,26 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Builds runs from a conversation's events, which must be added in order. Each user request normally becomes one run. A request is skipped if the agent called
-/// no tools for it, or if the transcript ends while the request is still in progress.
+/// Builds runs from a conversation's events, which must be added in order. Each user request normally becomes one run. A call is left out if its outcome is
+/// unknown. A request is skipped if no calls remain, or if the transcript does not show how it ended.
 /// </summary>
 internal sealed partial class RunCollector
 {
+    // Far more than a run shares, so that redaction sees whole names.
+    private const int MaxOutputLength = 4096;
     private static readonly TimeSpan MaxCallDuration = TimeSpan.FromDays(1);
 
     private readonly List<TranscriptRun> _runs = [];
     private readonly HashSet<string> _locations = new(StringComparer.Ordinal);
     private OpenRun? _current;
+    private string? _folder;
+
+    /// <summary>Records the agent's working directory from this point on.</summary>
+    public void AddFolder(string? folder)
+    {
+        _folder = folder ?? _folder;
+        AddLocation(folder);
+    }
 
     /// <summary>Records a folder or repository that the agent works in from this point on.</summary>
     public void AddLocation(string? location)
@@ -30,32 +40,41 @@ internal sealed partial class RunCollector
     /// <summary>Records a user request, which ends the current run and starts a new run.</summary>
     public void AddRequest(string text, DateTimeOffset? at)
     {
-        if (_current is { Ending: null } before)
+        if (_current is { Ending: null or TranscriptRunOutcome.Answered } before && CorrectionPattern().IsMatch(text))
         {
-            before.Ending = CorrectionPattern().IsMatch(text) ? TranscriptRunOutcome.Corrected : TranscriptRunOutcome.Answered;
+            before.Ending = TranscriptRunOutcome.Corrected;
         }
 
-        Close();
-        _current = new OpenRun(text, at ?? DateTimeOffset.MinValue);
+        Break();
+        _current = new OpenRun(text, at ?? DateTimeOffset.MinValue, _folder);
     }
 
     /// <summary>Records a tool call by the agent.</summary>
     public void AddToolCall(string id, string name, JsonElement input, DateTimeOffset? at)
     {
-        if (_current is { } run && name.Length > 0)
+        if (_current is { } run && name.Length > 0 && !AgentTools.IsExcluded(name))
         {
             run.IsAnswered = false;
             run.Calls.Add(new OpenCall(id, name, input.ValueKind == JsonValueKind.Undefined ? input : input.Clone(), at));
         }
     }
 
-    /// <summary>Records the result of a tool call.</summary>
+    /// <summary>Records the result of a tool call. A later result for the same call replaces it.</summary>
     public void AddToolResult(string id, string output, bool ok, DateTimeOffset? at)
     {
-        if (_current?.Calls.FindLast(call => call.Id == id && call.Output is null) is { } call)
+        if (_current?.Calls.FindLast(call => call.Id == id) is { } call)
         {
-            (call.Output, call.Ok) = (output, ok);
+            (call.Output, call.Ok) = (output[..Math.Min(output.Length, MaxOutputLength)], ok);
             call.Duration = at - call.At is { } elapsed && elapsed > TimeSpan.Zero ? (elapsed < MaxCallDuration ? elapsed : MaxCallDuration) : TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>Records that the user or a permission rule denied or stopped a call. The call is left out, because the tool did not fail.</summary>
+    public void Deny(string id)
+    {
+        if (_current?.Calls.FindLast(call => call.Id == id) is { } call)
+        {
+            call.IsDenied = true;
         }
     }
 
@@ -64,44 +83,47 @@ internal sealed partial class RunCollector
     {
         if (_current is { } run && text.Length > 0)
         {
-            (run.AddReply, run.IsAnswered) = (text, true);
+            (run.Reply, run.IsAnswered) = (text, true);
         }
     }
 
-    /// <summary>Sets the outcome of the current run, for example when it is interrupted before the agent replies.</summary>
+    /// <summary>Sets the outcome of the current run, unless it already has an outcome.</summary>
     public void End(TranscriptRunOutcome ending)
     {
         if (_current is { } run)
         {
-            run.Ending = ending;
+            run.Ending ??= ending;
         }
     }
 
-    /// <summary>Closes the last run and returns all runs. Call this method at the end of the transcript.</summary>
-    public IReadOnlyList<TranscriptRun> Finish()
+    /// <summary>Closes the current run and ignores all events until the next request. Call this method when a request may have been missed.</summary>
+    public void Break()
     {
-        if (_current is { Ending: null, IsAnswered: true } last)
+        if (_current is { } run && (run.Ending ?? (run.IsAnswered ? TranscriptRunOutcome.Answered : null)) is { } ending)
         {
-            last.Ending = TranscriptRunOutcome.Answered;
-        }
-
-        Close();
-        return _runs;
-    }
-
-    private void Close()
-    {
-        if (_current is { Ending: { } ending, Calls.Count: > 0 } run)
-        {
-            var calls = run.Calls.Select(call => new TranscriptToolCall(call.Name, call.Input, call.Output, call.Ok, call.Duration));
-            _runs.Add(new TranscriptRun(ComputeRunId(run), run.At, run.AddRequest, run.AddReply, [.. calls], ending, [.. _locations]));
+            var calls = run
+                .Calls.Where(call => call is { IsDenied: false, Output: not null })
+                .Select(call => new TranscriptToolCall(call.Name, call.Input, call.Output!, call.Ok, call.Duration))
+                .ToList();
+            if (calls.Count > 0)
+            {
+                ending = ending == TranscriptRunOutcome.Answered && run.Calls[^1].IsDenied ? TranscriptRunOutcome.Denied : ending;
+                _runs.Add(new TranscriptRun(ComputeRunId(run), run.At, run.Request, run.Reply, calls, ending, [.. _locations], run.Folder));
+            }
         }
 
         _current = null;
     }
 
+    /// <summary>Closes the last run and returns all runs. Call this method at the end of the transcript.</summary>
+    public IReadOnlyList<TranscriptRun> Finish()
+    {
+        Break();
+        return _runs;
+    }
+
     private static string ComputeRunId(OpenRun run) =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(run.At.ToString("O", CultureInfo.InvariantCulture) + run.AddRequest)))[..32];
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(run.At.ToString("O", CultureInfo.InvariantCulture) + run.Request)))[..32];
 
     [GeneratedRegex(
         @"^\W*(?:no(?:pe)?(?:\s*[,.!:;-]|\s*$|\s+(?:that|this|it|you|use|don'?t|not|i)\b)|wrong\b"
@@ -113,12 +135,13 @@ internal sealed partial class RunCollector
     )]
     private static partial Regex CorrectionPattern();
 
-    private sealed class OpenRun(string request, DateTimeOffset at)
+    private sealed class OpenRun(string request, DateTimeOffset at, string? folder)
     {
-        public string AddRequest { get; } = request;
+        public string Request { get; } = request;
+        public string? Folder { get; } = folder;
         public DateTimeOffset At { get; } = at;
         public List<OpenCall> Calls { get; } = [];
-        public string? AddReply { get; set; }
+        public string? Reply { get; set; }
         public bool IsAnswered { get; set; }
         public TranscriptRunOutcome? Ending { get; set; }
     }
@@ -131,6 +154,7 @@ internal sealed partial class RunCollector
         public DateTimeOffset? At { get; } = at;
         public string? Output { get; set; }
         public bool Ok { get; set; }
+        public bool IsDenied { get; set; }
         public TimeSpan Duration { get; set; }
     }
 }

@@ -1,47 +1,98 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Extracts playbook lessons from a run. It looks for a tool call that fails, then a call to a different tool, then a successful retry with the same input.
-/// Failed shell commands are ignored, because there is nothing to learn from a test that passes after the code was edited.
+/// Extracts lessons from a run. A lesson needs a specific error and one change after which the same call succeeded. Errors of the agent's editor and file
+/// reader yield no lessons, because the agent's own instructions cover them. Nor do transient errors, because the retry alone may have fixed them.
 /// </summary>
-internal static class RunLessons
+internal static partial class RunLessons
 {
     private const int MaxErrorLength = 120;
 
     /// <summary>Returns the lessons found in the steps of a run that has already been redacted.</summary>
-    public static IReadOnlyList<string> Extract(IReadOnlyList<JsonNode> steps)
+    public static IReadOnlyList<string> Extract(IReadOnlyList<JsonNode> steps) =>
+        [
+            .. steps
+                .Select((step, i) => Extract(step, steps.ElementAtOrDefault(i + 1), steps.ElementAtOrDefault(i + 2)))
+                .OfType<string>()
+                .Distinct(StringComparer.Ordinal),
+        ];
+
+    private static string? Extract(JsonNode failed, JsonNode? next, JsonNode? retry)
     {
-        var lessons = new List<string>();
-        for (var i = 0; i + 2 < steps.Count; i++)
+        if (IsOk(failed) || next is null || !IsOk(next) || GetErrorSummary(failed) is not { } error)
         {
-            var (failed, between, worked) = (steps[i], steps[i + 1], steps[i + 2]);
-            if (
-                !IsOk(failed)
-                && IsOk(between)
-                && IsOk(worked)
-                && GetName(failed) == GetName(worked)
-                && GetName(between) != GetName(failed)
-                && JsonNode.DeepEquals(failed["input"], worked["input"])
-                && !TranscriptRunConverter.IsShell(GetName(failed))
-                && GetErrorSummary(failed) is { Length: > 0 } error
-            )
-            {
-                lessons.Add($"When {GetName(failed)} fails with \"{error}\", call {GetName(between)} first.");
-            }
+            return null;
         }
 
-        return [.. lessons.Distinct(StringComparer.Ordinal)];
+        var tool = GetName(failed);
+        var isRetried = retry is not null && IsOk(retry) && GetName(retry) == tool;
+        if (GetCommand(failed) is { } command)
+        {
+            return isRetried && GetCommand(retry!) == command && GetCommand(next) is { } setup && setup != command && SetupCommand().IsMatch(setup)
+                ? $"When `{command}` fails with \"{error}\", run `{setup}` first."
+                : null;
+        }
+
+        if (AgentTools.IsBuiltIn(tool) || AgentTools.IsBuiltIn(GetName(next)))
+        {
+            return null;
+        }
+
+        if (GetName(next) == tool)
+        {
+            return GetAddedArguments(failed, next) is [_, ..] added ? $"When {tool} fails with \"{error}\", also pass {string.Join(" and ", added)}." : null;
+        }
+
+        return isRetried && JsonNode.DeepEquals(failed["input"], retry!["input"]) ? $"When {tool} fails with \"{error}\", call {GetName(next)} first." : null;
     }
+
+    /// <summary>Returns the names of the arguments that a retry added, or an empty list if the retry also changed another argument.</summary>
+    private static List<string> GetAddedArguments(JsonNode failed, JsonNode retry) =>
+        failed["input"] is JsonObject before && retry["input"] is JsonObject after && before.All(pair => JsonNode.DeepEquals(pair.Value, after[pair.Key]))
+            ? [.. after.Where(pair => !before.ContainsKey(pair.Key)).Select(pair => $"`{pair.Key}`")]
+            : [];
 
     private static bool IsOk(JsonNode step) => step["ok"]!.GetValue<bool>();
 
     private static string GetName(JsonNode step) => step["name"]!.GetValue<string>();
 
-    private static string GetErrorSummary(JsonNode step)
+    /// <summary>Returns a shell step's command, or null if it has several lines or was truncated.</summary>
+    private static string? GetCommand(JsonNode step) =>
+        AgentTools.IsShell(GetName(step))
+        && step["input"] is JsonObject input
+        && (input["command"] ?? input["cmd"]) is JsonValue value
+        && value.TryGetValue<string>(out var command)
+        && command.AsSpan().IndexOfAny('\n', '…') < 0
+            ? command
+            : null;
+
+    /// <summary>Returns the line that describes a step's error, or null if the error is transient or has fewer than three words.</summary>
+    private static string? GetErrorSummary(JsonNode step)
     {
-        var line = ((string?)step["error"] ?? "").Split('\n')[0].Trim();
-        return line.Length <= MaxErrorLength ? line : line[..MaxErrorLength].TrimEnd() + "…";
+        var error = (string?)step["error"] ?? "";
+        var lines = error.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var line = AgentTools.IsShell(GetName(step)) ? Array.Find(lines, ErrorLine().IsMatch) : lines.FirstOrDefault();
+        return line is null || line.Count(c => c == ' ') < 2 || TransientError().IsMatch(error) ? null
+            : line.Length <= MaxErrorLength ? line
+            : line[..(char.IsHighSurrogate(line[MaxErrorLength - 1]) ? MaxErrorLength - 1 : MaxErrorLength)].TrimEnd() + "…";
     }
+
+    // A program with a subcommand that prepares the environment. Any other command probably edited the code or only inspected it.
+    [GeneratedRegex(
+        @"^(?!(?:echo|cat|ls|grep|rg|find|sed|which|man)\b)\S+(?: \S+){0,2}? (?:install|ci|restore|sync|tidy|migrate|generate|init|login|up|clean)(?: |$)",
+        RegexOptions.CultureInvariant
+    )]
+    private static partial Regex SetupCommand();
+
+    [GeneratedRegex(
+        @"error|fatal|cannot|can't|could not|not found|no such|no module|missing|denied|refused",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+    )]
+    private static partial Regex ErrorLine();
+
+    [GeneratedRegex(@"timed? ?out|rate.?limit|too many requests|temporar|\b(?:429|50[234])\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex TransientError();
 }

@@ -1,42 +1,76 @@
 using Hyperspace.Host.Common;
+using ZstdSharp;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>Finds and reads transcript files on disk.</summary>
 internal static class TranscriptFolders
 {
-    /// <summary>The maximum number of bytes read from a transcript. Only the end of a larger file is read.</summary>
-    private const int MaxFileBytes = 64 * 1024 * 1024;
-
+    private const string Compressed = ".zst";
     private static readonly EnumerationOptions RecursiveSearch = new() { RecurseSubdirectories = true, IgnoreInaccessible = true };
 
-    /// <summary>
-    /// Returns transcript files, most recently modified first. Searches the given path, or else the Claude Code and Codex folders in the home directory.
-    /// </summary>
+    /// <summary>Returns the folders in which Claude Code and Codex store transcripts, both the configured and the default folders.</summary>
+    /// <param name="home">The user's home directory.</param>
+    /// <param name="getVariable">Returns the value of an environment variable.</param>
+    public static IReadOnlyList<string> GetDefaults(string home, Func<string, string?> getVariable)
+    {
+        string Resolve(string variable, string name) => getVariable(variable) is { Length: > 0 } set ? Path.GetFullPath(set) : Path.Combine(home, name);
+
+        // Only some older versions of Claude Code used the XDG folder.
+        string[] claude =
+        [
+            Resolve("CLAUDE_CONFIG_DIR", ".claude"),
+            Path.Combine(home, ".claude"),
+            Path.Combine(Resolve("XDG_CONFIG_HOME", ".config"), "claude"),
+        ];
+        string[] codex = [Resolve("CODEX_HOME", ".codex"), Path.Combine(home, ".codex")];
+        return
+        [
+            .. claude
+                .Select(folder => Path.Combine(folder, "projects"))
+                .Concat(codex.SelectMany(folder => new[] { Path.Combine(folder, "sessions"), Path.Combine(folder, "archived_sessions") }))
+                .Distinct(StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>Returns transcript files, most recently modified first. Searches the given path, or else the default folders.</summary>
     /// <exception cref="CommandException">The path does not exist.</exception>
-    public static IEnumerable<FileInfo> Find(string? from, string home)
+    public static IEnumerable<FileInfo> Find(string? from, IEnumerable<string> defaults)
     {
         var files =
-            from is null
-                ? FindFiles(Path.Combine(home, ".claude", "projects"), "*.jsonl")
-                    // Skip subagent transcripts, which are in deeper folders.
-                    .Where(file => file.Directory!.Parent!.FullName == Path.Combine(home, ".claude", "projects"))
-                    .Concat(FindFiles(Path.Combine(home, ".codex", "sessions"), "rollout-*.jsonl"))
+            from is null ? defaults.SelectMany(folder => FindFiles(folder, ".jsonl", ".jsonl" + Compressed))
             : File.Exists(from) ? [new FileInfo(from)]
-            : Directory.Exists(from) ? FindFiles(from, "*.json").Concat(FindFiles(from, "*.jsonl"))
+            : Directory.Exists(from) ? FindFiles(from, ".json", ".jsonl", ".jsonl" + Compressed)
             : throw CommandException.Usage($"--from: file or folder not found: {from}");
         return files.OrderByDescending(file => file.LastWriteTimeUtc);
     }
 
-    /// <summary>Reads a file, or only its end if it is too large. Another process can still be writing to the file.</summary>
-    public static async Task<ReadOnlyMemory<byte>> ReadAsync(FileInfo file, CancellationToken cancellationToken)
+    /// <summary>Reads a transcript, which Codex may have compressed. Another process can still be writing to the file.</summary>
+    /// <exception cref="IOException">The file cannot be read or decompressed.</exception>
+    public static Transcript Read(FileInfo file)
     {
-        await using var stream = new FileStream(file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        stream.Seek(Math.Max(0, stream.Length - MaxFileBytes), SeekOrigin.Begin);
-        var bytes = new byte[stream.Length - stream.Position];
-        return bytes.AsMemory(0, await stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken));
+        using var stream = new FileStream(file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        if (file.Extension != Compressed)
+        {
+            return TranscriptReader.Read(stream);
+        }
+
+        try
+        {
+            using var decompressed = new DecompressionStream(stream);
+            return TranscriptReader.Read(decompressed);
+        }
+        catch (ZstdException e)
+        {
+            throw new IOException($"Invalid Zstandard data: {e.Message}", e);
+        }
     }
 
-    private static IEnumerable<FileInfo> FindFiles(string folder, string pattern) =>
-        Directory.Exists(folder) ? new DirectoryInfo(folder).EnumerateFiles(pattern, RecursiveSearch) : [];
+    // Claude Code's subagent transcripts yield no runs, so they are not read.
+    private static IEnumerable<FileInfo> FindFiles(string folder, params string[] extensions) =>
+        Directory.Exists(folder)
+            ? new DirectoryInfo(folder)
+                .EnumerateFiles("*", RecursiveSearch)
+                .Where(file => file.Directory!.Name != "subagents" && extensions.Any(extension => file.Name.EndsWith(extension, StringComparison.Ordinal)))
+            : [];
 }

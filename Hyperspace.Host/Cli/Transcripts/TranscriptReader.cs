@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
@@ -5,52 +6,49 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Parses a transcript in any supported format, which is detected from the content of each line. Unreadable lines are skipped and counted. This type does no
-/// I/O.
+/// Parses a transcript in any supported format, which is detected from the content of each line. Unreadable lines are skipped and counted.
 /// </summary>
 internal static class TranscriptReader
 {
-    /// <summary>The maximum line length, in bytes. Longer lines contain images or whole files and are skipped.</summary>
-    public const int MaxLineBytes = 1024 * 1024;
+    /// <summary>The maximum line length, in bytes. A line can contain several images. A longer line counts as unreadable.</summary>
+    public const int MaxLineBytes = 64 * 1024 * 1024;
 
-    private const byte NewLine = (byte)'\n';
+    private const int ChunkBytes = 64 * 1024;
 
-    /// <summary>Parses a transcript file's content into runs.</summary>
-    public static Transcript Read(ReadOnlyMemory<byte> file)
+    /// <summary>Parses a transcript into runs.</summary>
+    public static Transcript Read(Stream file)
     {
         var (runs, traces, skipped) = (new RunCollector(), new OtlpTraceParser(), 0);
-
-        for (var rest = file; !rest.IsEmpty; )
+        var (claudeCode, codex) = (new ClaudeCodeTranscriptParser(runs), new CodexTranscriptParser(runs));
+        foreach (var line in ReadLines(file).Where(line => !line.Span.Trim(" \t\r"u8).IsEmpty))
         {
-            var end = rest.Span.IndexOf(NewLine);
-            var line = end < 0 ? rest : rest[..end];
-            rest = end < 0 ? default : rest[(end + 1)..];
-            if (line.Span.Trim(" \t\r"u8).IsEmpty)
+            if (Parse(line) is not { } json)
             {
-                continue;
-            }
-
-            // A trace export is one long line, so the length limit does not apply to it.
-            if ((line.Length > MaxLineBytes && line.Span[..64].IndexOf("resourceSpans"u8) < 0) || Parse(line) is not { } json)
-            {
+                // The line may have been a request, so the calls after it cannot be assigned to the current run.
                 skipped++;
+                runs.Break();
             }
             else if (json.FindMember("payload") is { } payload)
             {
-                CodexTranscriptParser.Read(json, payload, runs);
+                codex.Read(json, payload);
             }
             else if (!ReadTraces(json, traces))
             {
-                ClaudeCodeTranscriptParser.Read(json, runs);
+                claudeCode.Read(json);
             }
         }
 
         Transcript transcript = new([.. runs.Finish(), .. traces.GetRuns()], skipped);
+        if (transcript is not { Runs.Count: 0, SkippedLines: > 0 } || file is not { CanSeek: true, Length: <= MaxLineBytes })
+        {
+            return transcript;
+        }
 
         // A trace export can also be a single document that spans many lines.
-        return transcript is { Runs.Count: 0, SkippedLines: > 0 } && Parse(file) is { } whole && ReadTraces(whole, traces)
-            ? new Transcript([.. traces.GetRuns()], 0)
-            : transcript;
+        var bytes = new byte[file.Length];
+        file.Position = 0;
+        file.ReadExactly(bytes);
+        return Parse(bytes) is { } whole && ReadTraces(whole, traces) ? new Transcript([.. traces.GetRuns()], 0) : transcript;
     }
 
     /// <summary>Parses a string that contains a JSON object or array. Returns any other text as a JSON string.</summary>
@@ -58,6 +56,29 @@ internal static class TranscriptReader
         text is { Length: > 0 and <= MaxLineBytes } && text.TrimStart() is ['{' or '[', ..] && Parse(System.Text.Encoding.UTF8.GetBytes(text)) is { } json
             ? json
             : JsonSerializer.SerializeToElement(text ?? "");
+
+    /// <summary>Returns each line, truncated to the maximum length. A line is valid only until the next line is read.</summary>
+    private static IEnumerable<ReadOnlyMemory<byte>> ReadLines(Stream file)
+    {
+        var (chunk, line) = (new byte[ChunkBytes], new ArrayBufferWriter<byte>());
+        while (file.Read(chunk) is > 0 and var count)
+        {
+            for (var start = 0; start < count; )
+            {
+                var newLine = Array.IndexOf(chunk, (byte)'\n', start, count - start);
+                var length = (newLine < 0 ? count : newLine) - start;
+                line.Write(chunk.AsSpan(start, Math.Min(length, MaxLineBytes - line.WrittenCount)));
+                start += length + 1;
+                if (newLine >= 0)
+                {
+                    yield return line.WrittenMemory;
+                    line.ResetWrittenCount();
+                }
+            }
+        }
+
+        yield return line.WrittenMemory;
+    }
 
     private static bool ReadTraces(JsonElement json, OtlpTraceParser traces)
     {

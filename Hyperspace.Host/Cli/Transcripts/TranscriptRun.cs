@@ -10,6 +10,7 @@ namespace Hyperspace.Host.Cli.Transcripts;
 /// <param name="Calls">The tool calls in order. There is always at least one.</param>
 /// <param name="Ending">The run's outcome.</param>
 /// <param name="Locations">The folders and repositories that the agent worked in.</param>
+/// <param name="Folder">The agent's working directory at the time of the request, or null if it is unknown.</param>
 internal sealed record TranscriptRun(
     string Id,
     DateTimeOffset At,
@@ -17,16 +18,17 @@ internal sealed record TranscriptRun(
     string? Answer,
     IReadOnlyList<TranscriptToolCall> Calls,
     TranscriptRunOutcome Ending,
-    IReadOnlyCollection<string> Locations
+    IReadOnlyCollection<string> Locations,
+    string? Folder = null
 );
 
 /// <summary>A tool call read from a transcript.</summary>
 /// <param name="Name">The tool's name.</param>
 /// <param name="Input">The call's parameters, or a plain string.</param>
-/// <param name="Output">The call's output or error, or null if the transcript has neither.</param>
+/// <param name="Output">The call's output or error.</param>
 /// <param name="Ok">Whether the call succeeded.</param>
 /// <param name="Duration">The time between the call and its result.</param>
-internal sealed record TranscriptToolCall(string Name, JsonElement Input, string? Output, bool Ok, TimeSpan Duration);
+internal sealed record TranscriptToolCall(string Name, JsonElement Input, string Output, bool Ok, TimeSpan Duration);
 
 /// <summary>The outcome of a run, as inferred from its transcript.</summary>
 internal enum TranscriptRunOutcome
@@ -36,6 +38,9 @@ internal enum TranscriptRunOutcome
 
     /// <summary>The user's next request began with a correction.</summary>
     Corrected,
+
+    /// <summary>The agent replied after its last call was denied.</summary>
+    Denied,
 
     /// <summary>The user interrupted the run.</summary>
     Interrupted,

@@ -28,17 +28,6 @@ internal static partial class TranscriptRunConverter
     private const double MaxReward = 0.9;
     private const double FailedCallPenalty = 0.2;
 
-    private static readonly HashSet<string> Shells = new(["bash", "shell", "local_shell", "shell_command", "exec_command"], StringComparer.OrdinalIgnoreCase);
-
-    // Task types by agent tool name. The first kind that a run used determines its task type.
-    private static readonly (string TaskType, HashSet<string> Tools)[] Kinds =
-    [
-        ("code-change", new(["edit", "multiedit", "write", "notebookedit", "apply_patch", "edit_file", "write_file"], StringComparer.OrdinalIgnoreCase)),
-        ("web-research", new(["websearch", "webfetch", "web_search", "web_fetch"], StringComparer.OrdinalIgnoreCase)),
-        ("shell", Shells),
-        ("code-question", new(["read", "grep", "glob", "ls", "read_file", "list_dir", "grep_files"], StringComparer.OrdinalIgnoreCase)),
-    ];
-
     /// <summary>Converts a run to the parameters of <c>selfImproving.recordTrajectory</c>.</summary>
     /// <param name="run">The run.</param>
     /// <param name="taskType">The task type, or null to infer it from the tools that the run used.</param>
@@ -55,9 +44,6 @@ internal static partial class TranscriptRunConverter
         };
     }
 
-    /// <summary>Returns whether a tool runs shell commands.</summary>
-    public static bool IsShell(string tool) => Shells.Contains(tool);
-
     /// <summary>
     /// Estimates a run's reward from 0 to 1. A transcript can show that nothing went wrong, but not that the result was correct. The reward is therefore at
     /// most 0.9.
@@ -66,7 +52,7 @@ internal static partial class TranscriptRunConverter
         run.Ending switch
         {
             TranscriptRunOutcome.Interrupted or TranscriptRunOutcome.Failed => AbortedReward,
-            TranscriptRunOutcome.Corrected => CorrectedReward,
+            TranscriptRunOutcome.Corrected or TranscriptRunOutcome.Denied => CorrectedReward,
             _ when !run.Calls[^1].Ok => LastCallFailedReward,
             _ => Math.Round(MaxReward - (FailedCallPenalty * run.Calls.Count(call => !call.Ok) / run.Calls.Count), 2),
         };
@@ -77,11 +63,11 @@ internal static partial class TranscriptRunConverter
     /// </summary>
     private static string InferTaskType(TranscriptRun run, PersonalDataRedactor details)
     {
-        var known = Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
-        var otherCalls = run.Calls.Where(call => !Array.Exists(Kinds, kind => kind.Tools.Contains(call.Name))).ToList();
-        if (known is "code-change" || (known is not null && otherCalls.Count == 0))
+        var known = AgentTools.Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
+        var otherCalls = run.Calls.Where(call => !AgentTools.IsBuiltIn(call.Name)).ToList();
+        if (known is "code-change" || otherCalls.Count == 0)
         {
-            return known;
+            return known ?? "general";
         }
 
         var mostCalled = otherCalls.CountBy(call => call.Name).MaxBy(tool => tool.Value).Key;
@@ -92,13 +78,13 @@ internal static partial class TranscriptRunConverter
     private static JsonObject ConvertStep(TranscriptToolCall call, PersonalDataRedactor details)
     {
         var input = RedactJson(call.Input, details, 0);
-        var output = call.Output is null ? null : RedactAndTruncate(call.Output, details, MaxText);
+        var output = RedactAndTruncate(call.Output, details, MaxText);
         return new JsonObject
         {
             ["name"] = RedactAndTruncate(call.Name, details, MaxText),
             ["input"] = input?.ToJsonString(JsonText.Plain).Length > MaxInput ? "…" : input,
             ["output"] = call.Ok ? output : null,
-            ["error"] = call.Ok ? null : output ?? "No result.",
+            ["error"] = call.Ok ? null : output,
             ["durationMs"] = call.Duration.TotalMilliseconds,
             ["ok"] = call.Ok,
         };
