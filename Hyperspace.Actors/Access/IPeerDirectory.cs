@@ -13,6 +13,12 @@ public sealed record CircleInfo(string Id, string Name, IReadOnlySet<string> Mem
 {
     /// <summary>The audience that consists of the circle's members.</summary>
     public Audience Audience => Audience.ForCircle(Id);
+
+    /// <inheritdoc cref="CircleView.ReviewSinceMs"/>
+    public ulong? ReviewSinceMs { get; init; }
+
+    /// <inheritdoc cref="CircleView.Reviewers"/>
+    public IReadOnlyList<string> Reviewers { get; init; } = [];
 }
 
 /// <summary>

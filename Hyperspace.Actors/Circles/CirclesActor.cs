@@ -49,7 +49,7 @@ internal sealed class CirclesActor : JournaledActor
         Command<CircleCommands.Remove>(m => ExecuteAndAnnounce(m.Name, _state.Remove(m, _signer), () => GetView(m.Name)));
         Command<CircleCommands.Leave>(m => ExecuteAndAnnounce(m.Name, _state.Leave(m.Name, _signer), circles.ToList));
         Command<CircleCommands.SetDefault>(m => Execute(_state.SetDefault(m), circles.ToList));
-        Command<CircleCommands.SetResultSharing>(m => Execute(_state.SetResultSharing(m), () => GetView(m.Name)));
+        Command<CircleCommands.Configure>(Configure);
         Command<CircleCommands.SetRelation>(m => Execute(_state.SetRelation(m), circles.ToList));
         Command<CircleCommands.Get>(m => Sender.Tell(GetView(m.Name)));
         Command<CircleCommands.List>(_ => Sender.Tell(circles.ToList()));
@@ -67,6 +67,19 @@ internal sealed class CirclesActor : JournaledActor
     private static CircleMessages.Done Done() => new();
 
     private object GetView(string name) => _state.FindByName(name) is { } circle ? _services.Circles.ToView(circle) : CirclesState.NotFound(name);
+
+    private void Configure(CircleCommands.Configure configure)
+    {
+        var decision = _state.Configure(configure, _signer);
+        if (configure.ReviewsLessons is null)
+        {
+            Execute(decision, () => GetView(configure.Name));
+        }
+        else
+        {
+            ExecuteAndAnnounce(configure.Name, decision, () => GetView(configure.Name));
+        }
+    }
 
     private void Invite(CircleCommands.Invite invite)
     {

@@ -112,6 +112,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         Receive<TrajectoryCommands.Query>(query => ForwardTo(_children!.Runs, query));
         Receive<TrajectoryCommands.Curriculum>(ask => ForwardTo(_children!.Contexts, ask));
         Receive<TrajectoryCommands.Reflect>(reflect => ForwardTo(_children!.Playbook, reflect));
+        Receive<ILessonCommand>(command => ForwardTo(_children!.Playbook, command));
         Receive<TrajectoryCommands.GetPlaybook>(get => ForwardTo(_children!.Playbook, get));
         Receive<TrajectoryCommands.GetContext>(OnGetContext);
         Receive<TrajectoryCommands.Retract>(retract => ForwardTo(TrajectoryRules.IsTrajectoryId(retract.Id) ? _children!.Runs : _children!.Playbook, retract));

@@ -52,11 +52,12 @@ public sealed record CircleLeave([MaxLength(64)] string Name) : IRequest<IReadOn
 [Method("circle.setDefault"), Repeatable]
 public sealed record CircleSetDefault([MaxLength(64)] string Name, [MaxLength(4096)] string? Folder = null) : IRequest<IReadOnlyList<Circle>>;
 
-/// <summary>Changes this peer's settings for a circle.</summary>
+/// <summary>Changes the settings of a circle. An omitted setting stays unchanged.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="ShareResults">Whether the runs that agents report over MCP include tool results when they are shared with the circle.</param>
+/// <param name="ReviewLessons">Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members.</param>
 [Method("circle.configure"), Repeatable]
-public sealed record CircleConfigure([MaxLength(64)] string Name, bool ShareResults) : IRequest<Circle>;
+public sealed record CircleConfigure([MaxLength(64)] string Name, bool? ShareResults = null, bool? ReviewLessons = null) : IRequest<Circle>;
 
 /// <summary>Returns the default audience for text.</summary>
 /// <param name="Folder">The absolute path of the agent's working directory. If omitted, the peer-wide default is returned.</param>
@@ -84,7 +85,8 @@ public sealed record TrustList : IRequest<IReadOnlyList<TrustSetting>>;
 /// <param name="IsDefault">Whether text goes to this circle by default.</param>
 /// <param name="ShareResults">Whether the runs that agents report over MCP include tool results.</param>
 /// <param name="Folders">The project folders that use this circle by default.</param>
-public sealed record Circle(string Name, string Role, int Members, bool IsDefault, bool ShareResults, IReadOnlyList<string> Folders);
+/// <param name="ReviewLessons">Whether members' new lessons need an admin's approval.</param>
+public sealed record Circle(string Name, string Role, int Members, bool IsDefault, bool ShareResults, IReadOnlyList<string> Folders, bool ReviewLessons);
 
 /// <summary>A member of a circle.</summary>
 /// <param name="PeerId">The member's peer ID.</param>

@@ -130,8 +130,8 @@ public sealed record SelfImprovingQuery(string TaskType, JsonElement? Input = nu
 [Method("selfImproving.get"), Repeatable]
 public sealed record SelfImprovingGet(string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false) : IRequest<Run>;
 
-/// <summary>Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) that were added or reinforced.</summary>
-/// <param name="Outcome">The outcome of the run.</param>
+/// <summary>Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights.</summary>
+/// <param name="Outcome">The outcome of the run. It does not rate the insights: call lessons.rate for that.</param>
 /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
 /// <param name="Execution">The run that produced the insights, as a trajectory ID or a free-form description.</param>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
@@ -139,7 +139,7 @@ public sealed record SelfImprovingGet(string TaskType, [MaxLength(64)] string Tr
 /// The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay within that run's audience. Otherwise,
 /// the default is the default circle, or private if there is none.
 /// </param>
-/// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
+/// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle and names the project.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
 [Method("learning.reflect")]
 public sealed record LearningReflect(

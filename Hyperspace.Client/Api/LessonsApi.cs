@@ -44,8 +44,11 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 
 /// <summary>Records a lesson and sends it to its audience.</summary>
 /// <param name="Text">The lesson, in one or two sentences.</param>
-/// <param name="TaskType">An optional tag. The default is "general", or the tag of the replaced lesson.</param>
-/// <param name="Replaces">The ID, or a unique prefix, of a lesson that this lesson corrects. The new lesson has the same audience.</param>
+/// <param name="TaskType">An optional tag. The default is "general". A correction always has the tag of the replaced lesson.</param>
+/// <param name="Replaces">
+/// The ID, or a unique prefix, of a lesson that this lesson corrects. The new lesson has the same tag and audience. The correction of a public lesson is
+/// published only if the audience is "public".
+/// </param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="Audience">The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or private.</param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle and names the project.</param>

@@ -33,8 +33,11 @@ public static class CircleCommands
     /// <param name="Folder">The absolute path of the project folder, with symbolic links resolved, or null for the whole peer.</param>
     public sealed record SetDefault(string Name, string? Folder);
 
-    /// <summary>Sets whether this peer includes tool results in the runs that it shares with a circle. Replies with <see cref="CircleView"/>.</summary>
-    public sealed record SetResultSharing(string Name, bool SharesResults);
+    /// <summary>Changes the settings of a circle. A null setting stays unchanged. Replies with <see cref="CircleView"/>.</summary>
+    /// <param name="Name">The circle's name.</param>
+    /// <param name="SharesResults">Whether this peer includes tool results in the runs that it shares with the circle.</param>
+    /// <param name="ReviewsLessons">Whether the lessons of members need an admin's approval. Only an admin can set it, and it applies to all members.</param>
+    public sealed record Configure(string Name, bool? SharesResults, bool? ReviewsLessons);
 
     /// <summary>Trusts or blocks a single peer. <see cref="PeerRelation.Stranger"/> clears the setting. Replies with <see cref="CircleList"/>.</summary>
     public sealed record SetRelation(string PeerId, PeerRelation Relation);
@@ -82,7 +85,14 @@ public sealed record CircleView(
     bool IsDefault,
     bool SharesResults,
     IReadOnlyList<string> Folders
-);
+)
+{
+    /// <summary>The time at which an admin turned on the review of lessons, in Unix milliseconds, or null if review is off.</summary>
+    public ulong? ReviewSinceMs { get; init; }
+
+    /// <summary>The peer IDs of the admins, including admins that have left, so that their approvals stay valid.</summary>
+    public IReadOnlyList<string> Reviewers { get; init; } = [];
+}
 
 /// <summary>This peer's circles, and the peers that the user has trusted or blocked.</summary>
 public sealed record CircleList(IReadOnlyList<CircleView> Circles, IReadOnlyList<string> Trusted, IReadOnlyList<string> Blocked);

@@ -137,6 +137,9 @@ public static class TrajectoryCommands
         /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
         public string? Folder { get; init; }
 
+        /// <summary>The name of the repository in which the lessons were learned, or null if it is unknown.</summary>
+        public string? Project { get; init; }
+
         /// <summary>Whether to return the lessons and their audience without storing or sending them.</summary>
         public bool IsPreview { get; init; }
     }
@@ -276,6 +279,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
 
     /// <summary>The ratings of the lesson, by peer. The author's own report of the lesson is not a rating.</summary>
     public IReadOnlyList<LessonRating> Ratings { get; init; } = [];
+
+    /// <summary>The number of other peers that reported the same lesson.</summary>
+    public int Confirmations { get; init; }
 }
 
 /// <summary>The state of a lesson.</summary>

@@ -34,7 +34,10 @@ public sealed class CircleTests : IAsyncLifetime
         await AssertRefusedAsync(_bob.CallAsync("circle.join", new { ticket = Tickets.Format(expired) }), "expired");
         await AssertRefusedAsync(_ada.CallAsync("circle.join", new { ticket }), "issued the ticket");
         var joined = await _bob.CallAsync("circle.join", new { ticket = ticket.Insert(20, "\n ") });
-        Assert.Equal("""{"name":"team","role":"member","members":2,"isDefault":true,"shareResults":false,"folders":[]}""", joined.ToJsonString());
+        Assert.Equal(
+            """{"name":"team","role":"member","members":2,"isDefault":true,"shareResults":false,"folders":[],"reviewLessons":false}""",
+            joined.ToJsonString()
+        );
         Assert.Equal(["ada admin online", "bob member this peer"], await GetMembersAsync(_bob));
 
         // A retry after a lost response succeeds, but another peer is refused.

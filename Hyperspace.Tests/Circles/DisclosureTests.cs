@@ -57,6 +57,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         "circle.join",
         "circle.promote",
         "circle.remove",
+        "lessons.review",
         "matrix.unregister",
         "memory.get",
         "micropayments.channel.open",
@@ -75,7 +76,15 @@ public sealed partial class DisclosureTests : IAsyncLifetime
     ];
 
     /// <summary>The methods that would delete markers before the eavesdroppers have synced. They run last.</summary>
-    private static readonly string[] DestructiveMethods = ["memory.forget", "state.end", "micropayments.channel.close", "tool.unregister", "circle.leave"];
+    private static readonly string[] DestructiveMethods =
+    [
+        "lessons.delete",
+        "memory.forget",
+        "state.end",
+        "micropayments.channel.close",
+        "tool.unregister",
+        "circle.leave",
+    ];
 
     private readonly List<CirclePeer> _peers = [];
     private CountingTool _backend = null!;
@@ -177,6 +186,8 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         var sessionId = (await user.CallAsync("state.begin", begin))["id"]!.ToString();
         var channelId = (await user.CallAsync("micropayments.channel.open", new { payee = stranger.Id, budget = 0.5 }))["channelId"]!.ToString();
 
+        var lessonId = (await user.CallAsync("lessons.add", new { text = planter.Plant("lessons.add text") }))["id"]!.ToString();
+
         // Parameters that must name something real. All others get markers.
         JsonObject GetFixed(ApiMethod method, string toolId)
         {
@@ -208,6 +219,8 @@ public sealed partial class DisclosureTests : IAsyncLifetime
                     "tool.price" or "tool.unregister" => new { name = "own" },
                     "selfImproving.recordTrajectory" => new { taskType, input = planter.Plant("selfImproving.recordTrajectory input") },
                     "matrix.feedback" => new { id = toolId, query = planter.Plant("matrix.feedback query") },
+                    "lessons.get" or "lessons.rate" or "lessons.delete" => new { id = lessonId },
+                    "lessons.publish" => new { id = lessonId, audience = spareCircle },
                     "memory.recall" or "tool.discover" => new { query = planter.Plant($"{method.Name} query") },
                     "reputation.get" or "reputation.explain" => new { peerId = stranger.Id },
                     "recursive.run" => new { timeoutMs = 500 },

@@ -103,6 +103,23 @@ public sealed class MembershipProperties
     }
 
     [Fact]
+    public void Review_setting_wins_a_conflict_unless_its_author_was_removed()
+    {
+        var (founder, admin, _) = StartWithTwoAdmins();
+        MembershipLog Set(SimulatedPeer peer, MembershipLog log, bool isOn) =>
+            log.Merge([peer.Signer.Sign(log.WithParents(new CircleEntry { ReviewLessons = isOn }))]);
+        var (on, off) = (Set(admin, admin.Log!, true), Set(founder, founder.Log!, false));
+
+        Assert.NotNull(on.Merge(off.Entries).ReviewSinceMs);
+        Assert.NotNull(off.Merge(on.Entries).ReviewSinceMs);
+        Assert.Null(Set(founder, off.Merge(on.Entries), false).ReviewSinceMs);
+
+        founder.Remove(admin);
+        Assert.Null(founder.Log!.Merge(on.Entries).ReviewSinceMs);
+        Assert.Contains(admin.Id, founder.Log.Reviewers);
+    }
+
+    [Fact]
     public void Entry_of_a_member_without_admin_rights_is_rejected()
     {
         var (founder, _, member) = StartWithTwoAdmins();
@@ -112,6 +129,7 @@ public sealed class MembershipProperties
         CircleEntry[] forged =
         [
             new() { Promote = member.Id },
+            new() { ReviewLessons = true },
             new() { Remove = founder.Id },
             new() { Admit = new CircleEntry.Types.Admit { PeerId = new SimulatedPeer(new Random(9)).Id } },
             new() { Rotate = ByteString.CopyFrom(new byte[MembershipLog.KeyBytes]) },

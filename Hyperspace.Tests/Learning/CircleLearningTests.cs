@@ -84,7 +84,7 @@ public class CircleLearningTests
         );
         await Eventually.PollAsync(
             () => author.CallAsync("learning.playbook", new { taskType = TaskType }),
-            playbook => playbook!["bullets"]!.AsArray().Any(bullet => (string)bullet!["id"]! == lesson && (int)bullet["helpful"]! == 2)
+            playbook => playbook!["bullets"]!.AsArray().Any(bullet => (string)bullet!["id"]! == lesson && (int)bullet["helpful"]! == 1)
         );
         foreach (var id in (string[])[lesson, (string)context["exemplars"]![0]!["trajectoryId"]!])
         {

@@ -126,7 +126,7 @@ public class LearningAudienceTests
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, true, [Secret]));
         var context = await GetContextAsync(peer);
         var run = await peer.Ask<TrajectoryRecorded>(Record(Step("search")) with { Audience = second, ContextId = context.ContextId });
-        await Eventually.PollAsync(() => GetContextAsync(peer), next => next.Bullets.Any(bullet => bullet is { Text: Secret, Helpful: 2 }));
+        await Eventually.PollAsync(() => GetContextAsync(peer), next => next.Bullets.Any(bullet => bullet is { Text: Secret, Helpful: 1 }));
 
         var lesson = new TrajectoryCommands.Reflect("another-type", run.TrajectoryId, true, ["From the second circle."]);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(lesson with { Audience = first })).Code);
@@ -158,7 +158,7 @@ public class LearningAudienceTests
         peer.Deliver(Topic, Runs.Sealed(2, 1, "PINEAPPLE", 0, Runs.TaskType, Runs.Call("PINEAPPLE", "{}")).Bytes);
 
         var context = await Eventually.PollAsync(() => GetContextAsync(peer), next => next.PublicCount == 1);
-        Assert.Equal(("Ask once.", 1UL, 0UL), Assert.Single(context.Bullets.Select(bullet => (bullet.Text, bullet.Helpful, bullet.Harmful))));
+        Assert.Equal(("Ask once.", 0UL, 0UL), Assert.Single(context.Bullets.Select(bullet => (bullet.Text, bullet.Helpful, bullet.Harmful))));
         var example = Assert.Single(context.Exemplars);
         Assert.Equal((null, null, null), (example.Output, example.Steps[0].Output, example.Steps[0].Error));
         Assert.Empty(context.PublicBullets);

@@ -24,7 +24,24 @@ public class PlaybookBoundsTests
         Assert.Equal(["Advice 19.", "Advice 18.", "Advice 17.", "Advice 16.", "Advice 15."], state.Records.Select(record => record.Count.Text));
         Assert.Equal(5, state.Tombstones.Count);
         Assert.Contains(Merge(state, Runs.Delta(2, "Another.", 1, 0)).Records, record => record.Count.Text == "Another.");
-        Assert.True(PlaybookLimits.Default is { MaxPerAuthor: 512, MaxRemote: 2_048, MaxRemoteTombstones: 2_048 });
+        Assert.True(PlaybookLimits.Strangers is { MaxPerAuthor: 512, MaxRemote: 2_048, MaxRemoteTombstones: 2_048 });
+    }
+
+    [Fact]
+    public void New_lesson_of_a_trusted_author_evicts_the_oldest_record_of_the_largest_author()
+    {
+        var state = PlaybookState.Empty("self", PlaybookLimits.Default with { MaxRemote = 4, MaxPerAuthor = 3 });
+        SignedEnvelope[] records =
+        [
+            Runs.Delta(2, "Other.", 0, 0),
+            .. Enumerable.Range(1, 3).Select(i => Runs.Delta(1, $"Rated {i}.", 5, 0, i)),
+            Runs.Delta(1, "New.", 0, 0, 4),
+            Runs.Delta(3, "Third.", 0, 0, 5),
+        ];
+        foreach (var order in (IEnumerable<SignedEnvelope>[])[records, Enumerable.Reverse(records)])
+        {
+            Assert.Equal(["New.", "Other.", "Rated 3.", "Third."], order.Aggregate(state, Merge).Records.Select(record => record.Count.Text).Order());
+        }
     }
 
     [Fact]
@@ -45,6 +62,10 @@ public class PlaybookBoundsTests
         foreach (var bullet in deltas.SelectMany(delta => delta.Bullets))
         {
             bullet.Helpful = bullet.Harmful = bullet.Neutral = PlaybookRules.MaxCount;
+            bullet.Project = new string('界', 64);
+            bullet.Replaces.AddRange(Enumerable.Repeat(new string('a', 32), PlaybookRules.MaxReplaced));
+            var tool = new BulletTool { Id = new string('t', PlaybookRules.MaxToolIdBytes), DefinitionHash = new string('h', 16) };
+            bullet.Tools.AddRange(Enumerable.Repeat(tool, PlaybookRules.MaxTools));
             bullet.Sources.AddRange(Enumerable.Range(0, PlaybookRules.MaxSources).Select(i => i.ToString("x64", CultureInfo.InvariantCulture)));
         }
 

@@ -128,20 +128,24 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task Reflection_is_counted_persisted_and_gossiped_as_absolute_counters()
+    public async Task Lesson_from_a_failure_is_unrated_and_ratings_are_gossiped_as_absolute_counters()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var reflected = await peer.Ask<BulletsReflected>(
-            new TrajectoryCommands.Reflect(Runs.TaskType, "free text", true, ["Chain-of-thought improves accuracy"])
-        );
-        Assert.Equal((1UL, 0UL), (reflected.Bullets[0].Helpful, reflected.Bullets[0].Harmful));
+        var report = new TrajectoryCommands.Reflect(Runs.TaskType, "free text", false, ["Chain-of-thought improves accuracy"]);
+        var lesson = (await peer.Ask<BulletsReflected>(report)).Bullets[0];
+        Assert.Equal((0UL, 0UL), (lesson.Helpful, lesson.Harmful));
         var first = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!;
-        Assert.Equal([first.Id], reflected.Bullets[0].Sources);
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, false, ["chain-of-thought improves accuracy."]));
+        Assert.Equal([first.Id], lesson.Sources);
 
-        var envelope = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!;
-        var count = Assert.Single(PlaybookDelta.Parser.ParseFrom(envelope.Payload.Span).Bullets);
-        Assert.Equal((EnvelopeTypes.PlaybookDelta, 1UL, 1UL), (envelope.Type, count.Helpful, count.Harmful));
+        // The repeated report publishes nothing.
+        await peer.Ask<BulletsReflected>(report with { Insights = ["chain-of-thought improves accuracy."] });
+        foreach (var harmful in (ulong[])[0, 1])
+        {
+            await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, lesson.Id, IsHelpful: harmful == 0));
+            var envelope = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!;
+            var count = Assert.Single(PlaybookDelta.Parser.ParseFrom(envelope.Payload.Span).Bullets);
+            Assert.Equal((EnvelopeTypes.PlaybookDelta, 1UL, harmful), (envelope.Type, count.Helpful, count.Harmful));
+        }
     }
 
     [Fact]

@@ -159,10 +159,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         var reported = await _observer.PullAsync(_victim, LearningStorm.TaskType);
         foreach (var (id, evidence) in reported.Bullets)
         {
-            var credits = storm
-                .Runs.Where(run => run.Bullets.Contains(id))
-                .Concat(storm.Operations.Where(operation => operation.Kind == "reflect" && IdOf(operation.Word) == id))
-                .ToList();
+            var credits = storm.Runs.Where(run => run.Bullets.Contains(id)).ToList();
             foreach (
                 var (counted, operations) in ((ulong, List<LearningStorm.Operation>)[])
                     [(evidence.Helpful, credits.FindAll(operation => operation.Good)), (evidence.Harmful, credits.FindAll(operation => !operation.Good))]

@@ -74,15 +74,15 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 
         // The model is processing one run and the newest runs are queued. The older runs overflowed the queue.
         var judged = (ulong)(Runs - ReflectorActor.MaxQueueLength - 1);
-        await UntilCountedAsync(new BulletEvidence(1 + judged, 0, 0));
+        await UntilCountedAsync(new BulletEvidence(judged, 0, 0));
         await KillAsync();
 
         _turns.Release(5);
-        await UntilCountedAsync(new BulletEvidence(1 + judged, 0, 5));
+        await UntilCountedAsync(new BulletEvidence(judged, 0, 5));
         await KillAsync();
 
         _turns.Release(Runs);
-        await UntilCountedAsync(new BulletEvidence(1 + judged, 0, ReflectorActor.MaxQueueLength + 1));
+        await UntilCountedAsync(new BulletEvidence(judged, 0, ReflectorActor.MaxQueueLength + 1));
 
         // Runs that the model has already answered are not sent again.
         await KillAsync();
@@ -90,7 +90,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         await _peer.Api.CallAsync("selfImproving.recordTrajectory", Of(new() { ["steps"] = Steps(), ["reward"] = 1 }));
         await Eventually.TrueAsync(() => _model.Requests.Count > asked);
         Assert.Equal(asked + 1, _model.Requests.Count);
-        Assert.Equal(new BulletEvidence(1 + judged, 0, ReflectorActor.MaxQueueLength + 1), await CountedAsync());
+        Assert.Equal(new BulletEvidence(judged, 0, ReflectorActor.MaxQueueLength + 1), await CountedAsync());
     }
 
     private static JsonArray Steps() => [new JsonObject { ["name"] = "look", ["ok"] = true }];

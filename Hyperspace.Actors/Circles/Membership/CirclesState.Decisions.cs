@@ -174,9 +174,16 @@ internal sealed partial record CirclesState
             : AsMember(set.Name, circle => Events(new CircleEvents.DefaultSet(folder, Audience.ForCircle(circle.Id))));
     }
 
-    /// <summary>Decides whether to change the sharing of tool results with a circle.</summary>
-    public Reply<ICircleEvent[]> SetResultSharing(CircleCommands.SetResultSharing set) =>
-        AsMember(set.Name, circle => Events(new CircleEvents.ResultSharingSet(circle.Id, set.SharesResults)));
+    /// <summary>Decides whether to change a circle's settings. If one change is rejected, no setting changes.</summary>
+    public Reply<ICircleEvent[]> Configure(CircleCommands.Configure set, EntrySigner signer) => AsMember(set.Name, circle =>
+        {
+            ICircleEvent[] local = set.SharesResults is { } shares ? [new CircleEvents.ResultSharingSet(circle.Id, shares)] : [];
+            return set.ReviewsLessons is not { } reviews
+                ? local
+                : AsAdmin(set.Name, _ =>
+                    reviews == circle.Log.ReviewSinceMs.HasValue ? local : Append(circle, new CircleEntry { ReviewLessons = reviews }, signer, local)
+                );
+        });
 
     /// <summary>Decides whether to trust, block or reset a peer.</summary>
     public Reply<ICircleEvent[]> SetRelation(CircleCommands.SetRelation set) =>

@@ -59,7 +59,11 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory)
             folders.Remove("") && members.Count > 0,
             circle.SharesResults,
             folders
-        );
+        )
+        {
+            ReviewSinceMs = circle.Log.ReviewSinceMs,
+            Reviewers = circle.Log.Reviewers,
+        };
     }
 
     /// <summary>Returns the view of all circles that this peer has not left, with the trusted and blocked peers.</summary>

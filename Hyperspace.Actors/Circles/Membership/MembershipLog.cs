@@ -50,6 +50,12 @@ internal sealed class MembershipLog
     /// <summary>The current key, or null if a member must rotate the key because no key was created after all removals.</summary>
     public byte[]? Key => Current.Key;
 
+    /// <summary>The time at which an admin turned on the review of lessons, in Unix milliseconds, or null if review is off.</summary>
+    public ulong? ReviewSinceMs => Current.GetReviewStart();
+
+    /// <summary>The peer IDs of the admins, and of the former admins that are no longer members.</summary>
+    public IReadOnlyList<string> Reviewers => Current.GetReviewers();
+
     /// <summary>The number of members that were removed by another peer.</summary>
     public int RemovalCount => _nodes.Count(node => node.IsRemoval && node.Subject != node.Author);
 
@@ -182,7 +188,7 @@ internal sealed class MembershipLog
     // An honest peer's entries follow each other, except after it is restored from a backup. The second half of the log is reserved for removals.
     private bool IsFlood(Node node) =>
         _nodes.Count(other => other.Author == node.Author && !node.Follows(other)) >= CircleLimits.MaxConcurrentEntries
-        || (Count >= CircleLimits.MaxLogEntries / 2 && (node.GrantsMembership || node.GrantsAdmin));
+        || (Count >= CircleLimits.MaxLogEntries / 2 && (node.GrantsMembership || node.GrantsAdmin || node.SetsReview));
 
     private static bool IsAuthorized(Node node, View past) =>
         past.FindMember(node.Author) is { } author
@@ -192,6 +198,7 @@ internal sealed class MembershipLog
             ActionOneofCase.Promote => author.IsAdmin && past.FindMember(node.Subject) is { IsAdmin: false },
             ActionOneofCase.Remove => (author.IsAdmin || node.Subject == node.Author) && past.HasAdmitted(node.Subject),
             ActionOneofCase.Rotate => node.Entry.Rotate.Length == KeyBytes && past.Key is null,
+            ActionOneofCase.ReviewLessons => author.IsAdmin,
             _ => false,
         };
 
@@ -234,6 +241,8 @@ internal sealed class MembershipLog
             };
 
         public bool IsRemoval => entry.ActionCase == ActionOneofCase.Remove;
+
+        public bool SetsReview => entry.ActionCase == ActionOneofCase.ReviewLessons;
 
         public bool GrantsMembership => entry.ActionCase is ActionOneofCase.Create or ActionOneofCase.Admit;
 
@@ -290,6 +299,22 @@ internal sealed class MembershipLog
         public AdmittedPeer? FindMember(string peerId) => _members.GetValueOrDefault(peerId);
 
         public bool HasAdmitted(string peerId) => _grants.Contains(peerId);
+
+        // Among concurrent settings, review wins.
+        public ulong? GetReviewStart()
+        {
+            var settings = _nodes.Where(node => node.SetsReview && FindVoidingRemoval(node) is null).ToList();
+            return settings
+                .Where(node => node.Entry.ReviewLessons && !settings.Exists(later => later.Follows(node)))
+                .Min(node => (ulong?)node.Envelope.Time.WallMs);
+        }
+
+        public IReadOnlyList<string> GetReviewers() =>
+            [
+                .. _grants
+                    .Where(grants => FindMember(grants.Key)?.IsAdmin ?? grants.Any(grant => grant.GrantsAdmin && !_voided.ContainsKey(grant)))
+                    .Select(grants => grants.Key),
+            ];
 
         // The first removal that ends the peer's latest admission. A key that follows such a removal is never among its ancestors.
         public Node? FindRemovalOf(string peerId) =>

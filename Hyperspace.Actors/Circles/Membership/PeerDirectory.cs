@@ -71,7 +71,14 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
         {
             (Copy, Version) = (copy, version);
             var (circles, trusted, blocked) = copy.Circles;
-            Circles = [.. circles.Select(c => new CircleInfo(c.Id, c.Name, c.Members.Select(member => member.PeerId).ToFrozenSet(), c.SharesResults))];
+            Circles =
+            [
+                .. circles.Select(c => new CircleInfo(c.Id, c.Name, c.Members.Select(member => member.PeerId).ToFrozenSet(), c.SharesResults)
+                {
+                    ReviewSinceMs = c.ReviewSinceMs,
+                    Reviewers = c.Reviewers,
+                }),
+            ];
 
             // Later assignments take precedence.
             trusted.ToList().ForEach(peer => Relations[peer] = PeerRelation.Trusted);

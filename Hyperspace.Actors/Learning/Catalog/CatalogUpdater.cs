@@ -350,7 +350,12 @@ internal sealed class CatalogUpdater : IAsyncDisposable
     {
         var peers = source.Peers.Select(peer => _directory.GetRelation(peer).ToString());
         var circles = source.Circles.Select(id => _directory.FindCircle(Audience.ForCircle(id))?.Id);
-        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', peers.Concat(circles)))), 0, 16);
+
+        // A review also covers the public lessons of members, so it can apply to a task type that has no records of the circle.
+        var reviews = _directory
+            .Circles.Where(circle => circle.ReviewSinceMs is not null || source.Circles.Contains(circle.Id))
+            .SelectMany(circle => source.Peers.Select(peer => $"{circle.ReviewSinceMs} {circle.Members.Contains(peer)} {circle.Reviewers.Contains(peer)}"));
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', peers.Concat(circles).Concat(reviews)))), 0, 16);
     }
 
     // The catalog works without its cache.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
@@ -25,31 +24,26 @@ internal interface IBulletRecord
 internal sealed class AuthorPool<T>
     where T : class, IBulletRecord
 {
-    private readonly int _limit;
-    private readonly int _maxPerAuthor;
-    private readonly IComparer<T> _bestFirst;
+    private readonly Rules _rules;
     private readonly ImmutableDictionary<(string Author, string Key), T> _records;
+    private readonly ImmutableDictionary<string, ImmutableSortedSet<T>> _byAuthor;
 
-    private AuthorPool(int limit, int maxPerAuthor, IComparer<T> bestFirst, ImmutableDictionary<(string Author, string Key), T> records)
-    {
-        _limit = limit;
-        _maxPerAuthor = maxPerAuthor;
-        _bestFirst = bestFirst;
-        _records = records;
-    }
+    private AuthorPool(Rules rules, ImmutableDictionary<(string Author, string Key), T> records, ImmutableDictionary<string, ImmutableSortedSet<T>> byAuthor) =>
+        (_rules, _records, _byAuthor) = (rules, records, byAuthor);
 
     /// <summary>The records, in no particular order.</summary>
-    public IEnumerable<T> Records => _records.Values;
+    public IEnumerable<T> Records => _byAuthor.Values.SelectMany(records => records);
 
     /// <summary>The number of records that can be added before a record is evicted.</summary>
-    public int RemainingCapacity => _limit - _records.Count;
+    public int RemainingCapacity => _rules.Limit - _records.Count;
 
     /// <summary>Creates an empty pool.</summary>
     /// <param name="limit">The maximum number of records.</param>
     /// <param name="maxPerAuthor">The maximum number of records per author.</param>
     /// <param name="bestFirst">A total order that puts the best record first.</param>
-    public static AuthorPool<T> Empty(int limit, int maxPerAuthor, IComparer<T> bestFirst) =>
-        new(limit, maxPerAuthor, bestFirst, ImmutableDictionary<(string Author, string Key), T>.Empty);
+    /// <param name="keptFirst">A total order whose last record is evicted, or null to use <paramref name="bestFirst"/>.</param>
+    public static AuthorPool<T> Empty(int limit, int maxPerAuthor, IComparer<T> bestFirst, IComparer<T>? keptFirst = null) =>
+        new(new Rules(limit, maxPerAuthor, bestFirst, keptFirst ?? bestFirst), [], []);
 
     /// <summary>Returns an author's record with the given <see cref="IBulletRecord.Key"/>, or null if there is none.</summary>
     public T? Find(string author, string key) => _records.GetValueOrDefault((author, key));
@@ -57,28 +51,48 @@ internal sealed class AuthorPool<T>
     /// <summary>
     /// Merges a record. Returns the same instance if the record is already known, or if the set is full and the record ranks too low to keep.
     /// </summary>
-    public AuthorPool<T> Merge(T record) => Merge(record, records => FairShare.Order(records, _bestFirst, r => r.Author)[^1]);
-
-    /// <summary>Merges a record. If the set then exceeds its size limit, <paramref name="selectEvicted"/> chooses the record to evict.</summary>
-    public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T> selectEvicted)
+    /// <param name="record">The record.</param>
+    /// <param name="selectEvicted">Chooses the record to evict from the author's ordered records if the set is full. Null selects the last in rank.</param>
+    public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T>? selectEvicted = null)
     {
-        var key = (record.Author, record.Key);
-        if (_records.TryGetValue(key, out var known) && _bestFirst.Compare(known, record) <= 0)
+        var known = Find(record.Author, record.Key);
+        if (known is not null && _rules.BestFirst.Compare(known, record) <= 0)
         {
             return this;
         }
 
-        var merged = _records.SetItem(key, record);
-        var authorRecords = merged.Values.Where(r => r.Author == record.Author).ToList();
+        var merged = (known is null ? this : Remove(known)).Add(record);
+        var authorRecords = merged._byAuthor[record.Author];
         var evicted =
-            authorRecords.Count > _maxPerAuthor ? authorRecords.Max(_bestFirst)
-            : merged.Count > _limit ? selectEvicted([.. merged.Values])
+            authorRecords.Count > _rules.MaxPerAuthor ? authorRecords.Max
+            : merged.RemainingCapacity < 0 ? selectEvicted?.Invoke(authorRecords) ?? merged.FindLast()
             : null;
-        if (ReferenceEquals(evicted, record))
-        {
-            return this;
-        }
-
-        return new AuthorPool<T>(_limit, _maxPerAuthor, _bestFirst, evicted is null ? merged : merged.Remove((evicted.Author, evicted.Key)));
+        return evicted is null ? merged
+            : ReferenceEquals(evicted, record) ? this
+            : merged.Remove(evicted);
     }
+
+    private T FindLast()
+    {
+        var largest = _byAuthor.Values.Max(records => records.Count);
+        return _byAuthor.Values.Where(records => records.Count == largest).Select(records => records.Max!).Max(_rules.KeptFirst)!;
+    }
+
+    private AuthorPool<T> Add(T record)
+    {
+        var records = _byAuthor.GetValueOrDefault(record.Author) ?? ImmutableSortedSet.Create(_rules.KeptFirst);
+        return new(_rules, _records.Add((record.Author, record.Key), record), _byAuthor.SetItem(record.Author, records.Add(record)));
+    }
+
+    private AuthorPool<T> Remove(T record)
+    {
+        var rest = _byAuthor[record.Author].Remove(record);
+        return new(
+            _rules,
+            _records.Remove((record.Author, record.Key)),
+            rest.IsEmpty ? _byAuthor.Remove(record.Author) : _byAuthor.SetItem(record.Author, rest)
+        );
+    }
+
+    private sealed record Rules(int Limit, int MaxPerAuthor, IComparer<T> BestFirst, IComparer<T> KeptFirst);
 }

@@ -1,5 +1,7 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
@@ -19,6 +21,30 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
 
     /// <summary>The bullet's id.</summary>
     public string Id => id;
+
+    /// <summary>The lessons, votes, retractions and marks that the draft was built from.</summary>
+    public IReadOnlyList<InsightRecord> Records { get; init; } = [];
+
+    /// <summary>The reports of the lesson, earliest first. Reports that await review are included only if there are no others.</summary>
+    public IReadOnlyList<InsightRecord> Proposals { get; set; } = [];
+
+    /// <summary>The ids of the lessons that this lesson corrects.</summary>
+    public IReadOnlyList<string> Replaces => Proposals.Count > 0 ? Proposals[0].Count.Replaces : [];
+
+    /// <summary>The outcome of the lesson's review.</summary>
+    public ReviewOutcome Review { get; set; }
+
+    /// <summary>Whether the lesson was deleted on this peer.</summary>
+    public bool IsDeleted { get; set; }
+
+    /// <summary>Whether the lesson is neither rejected, deleted nor awaiting review.</summary>
+    public bool IsAccepted => Review.IsAccepted && !IsDeleted;
+
+    /// <summary>The evaluation of the lesson without near-duplicates and replacements. It is computed once, after the draft is complete.</summary>
+    public EvaluatedBullet Evaluated => field ??= BulletPruning.Evaluate([this], weights);
+
+    /// <summary>The features for finding near-duplicates. They are computed once, after the draft is complete.</summary>
+    public BulletTextFeatures Features => field ??= BulletTextFeatures.FromText(Text);
 
     /// <summary>The playbook section that contains the bullet.</summary>
     public string Section => section;
@@ -70,6 +96,26 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
             (_originTime, Origin) = (time, (author, audience));
         }
     }
+
+    /// <summary>Returns a vote for the lesson, without counters.</summary>
+    public BulletCount ToVote() =>
+        new()
+        {
+            Section = Section,
+            Text = Text,
+            Replaces = { Replaces },
+            IsVote = true,
+        };
+
+    /// <summary>Returns the tools that the reports list. For each tool, the latest report provides the definition hash.</summary>
+    public IReadOnlyList<LessonTool> GetTools() =>
+        [
+            .. Proposals
+                .Reverse()
+                .SelectMany(record => record.Count.Tools)
+                .DistinctBy(tool => tool.Id)
+                .Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)),
+        ];
 
     /// <summary>Marks the lesson as generated from stored runs, and displays the generated text.</summary>
     public void MarkDerived(string text)

@@ -15,17 +15,18 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Members, WeightedEvidence Evidence, bool IsHidden, bool IsToBePruned)
 {
     /// <summary>
-    /// A comparer that sorts playbook lessons from best to worst. Lessons by trusted authors come first. Next, lessons that have been rated helpful or harmful
-    /// come before unrated ones. Remaining ties are sorted by descending score.
+    /// A comparer that sorts playbook lessons from best to worst. Lessons by trusted authors come first, by descending score. An unrated lesson therefore
+    /// comes before a lesson that was mostly wrong. Ties are sorted by helpful ratings, then by confirmations, then newest first.
     /// </summary>
     public static IComparer<EvaluatedBullet> BestFirst { get; } =
         Comparer<EvaluatedBullet>.Create(
             (a, b) =>
             {
                 var order = (b.View.Authors > 0).CompareTo(a.View.Authors > 0);
-                order = order != 0 ? order : b.Evidence.IsProven.CompareTo(a.Evidence.IsProven);
                 order = order != 0 ? order : b.View.Score.CompareTo(a.View.Score);
                 order = order != 0 ? order : b.Evidence.Helpful.CompareTo(a.Evidence.Helpful);
+                order = order != 0 ? order : b.View.Confirmations.CompareTo(a.View.Confirmations);
+                order = order != 0 ? order : Nullable.Compare(b.View.LearntAt, a.View.LearntAt);
                 return order != 0 ? order : string.CompareOrdinal(a.View.Id, b.View.Id);
             }
         );
@@ -68,7 +69,7 @@ internal static class BulletPruning
     {
         var (all, uncovered, isPruned) = CollectEvidence(group, weights);
         var counted = SumWeighted(uncovered, weights);
-        var isHidden = isPruned ? !IsRevived(uncovered, counted, weights) : IsIneffective(counted);
+        var isHidden = group[0].IsDeleted || group[0].Review.IsRejected || (isPruned ? !IsRevived(uncovered, counted, weights) : IsIneffective(counted));
         return new EvaluatedBullet(
             CreateView(group, all, counted.Score, weights),
             [.. group.Select(draft => draft.Id)],
@@ -197,11 +198,29 @@ internal static class BulletPruning
     {
         var trusted = all.Where(entry => weights.GetWeight(entry.Key) > 0).Select(entry => entry.Value).ToList();
         var sum = trusted.Aggregate(default(BulletEvidence), (sum, evidence) => sum.Plus(evidence.CappedAt(Playbook.MaxCountPerAuthor)));
-        return new BulletView(group[0].Id, group[0].Section, group[0].Text, sum.Helpful, sum.Harmful, score, SelectSources(group, weights), trusted.Count)
+        var lesson = group[0];
+        var reports = lesson.Proposals.Where(record => record.Author == lesson.Origin.Author).ToList();
+        return new BulletView(lesson.Id, lesson.Section, lesson.Text, sum.Helpful, sum.Harmful, score, SelectSources(group, weights), trusted.Count)
         {
             LearntAt = group.Min(draft => draft.FirstSeenMs) is var since && since <= MaxUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds((long)since) : null,
-            Author = group[0].Origin.Author,
-            Audience = group[0].Origin.Audience,
+            Author = lesson.Origin.Author,
+
+            // An author can send a lesson to several audiences. The widest is shown.
+            Audience = reports.Select(record => record.Envelope.Audience).MaxBy(audience => (audience.IsPublic, !audience.IsPrivate)) ?? lesson.Origin.Audience,
+            Project = reports.Select(record => record.Count.Project).FirstOrDefault(project => project.Length > 0),
+            Tools = lesson.GetTools(),
+            IsGenerated = lesson.Proposals.Count == 0,
+            Status = lesson.Review.PendingIn is null ? LessonStatus.Active : LessonStatus.Pending,
+            Confirmations = Math.Max(0, group.SelectMany(draft => draft.Proposals).DistinctBy(record => record.Author).Count() - 1),
+            Ratings =
+            [
+                .. group
+                    .SelectMany(draft => draft.Records)
+                    .Where(record => record.HasText && record.Count.Helpful + record.Count.Harmful > 0)
+                    .AggregateBy(record => record.Author, default(BulletEvidence), (total, record) => total.Plus(record.Evidence))
+                    .OrderBy(rating => rating.Key, StringComparer.Ordinal)
+                    .Select(rating => new LessonRating(rating.Key, rating.Value.Helpful, rating.Value.Harmful)),
+            ],
         };
     }
 

@@ -17,13 +17,22 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
     public IReadOnlyList<string> Sources => Count.Sources.Count > 0 ? Count.Sources : [Envelope.Id];
 
     /// <inheritdoc/>
-    public string Key => GetKey(BulletId, Envelope.Audience);
+    public string Key => IsMark ? "mark" + GetKey(BulletId, Envelope.Audience) : GetKey(BulletId, Envelope.Audience);
+
+    /// <summary>Whether the record approves, rejects or hides a lesson. Such a record has no text and no counters.</summary>
+    public bool IsMark => Count.Mark != BulletMark.None;
+
+    /// <summary>The time at which the author first reported the lesson. A rating signs the record again, but keeps this time.</summary>
+    public HybridTime CreatedAt => Count.CreatedMs > 0 ? new HybridTime(Count.CreatedMs, 0) : Envelope.Time;
 
     /// <summary>Whether the record replaces the author's earlier record and removes its text.</summary>
-    public bool IsRetraction => Count.RetractedId.Length > 0;
+    public bool IsRetraction => !HasText && !IsMark;
+
+    /// <summary>Whether the record is a lesson or a vote.</summary>
+    public bool HasText => Count.RetractedId.Length == 0;
 
     /// <summary>Whether the author wrote the lesson, as opposed to only rating or retracting it.</summary>
-    public bool IsProposal => !IsRetraction && !Count.IsVote;
+    public bool IsProposal => HasText && !Count.IsVote;
 
     /// <summary>Whether the record comes from a version that signed votes and lessons alike.</summary>
     public bool IsLegacy { get; init; }
@@ -33,6 +42,17 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
 
     /// <summary>The author's counters.</summary>
     public BulletEvidence Evidence => BulletEvidence.From(Count);
+
+    /// <summary>A comparer that puts the most recently signed records first.</summary>
+    public static IComparer<InsightRecord> NewestFirst { get; } =
+        Comparer<InsightRecord>.Create(
+            (a, b) =>
+            {
+                var order = b.Envelope.Time.CompareTo(a.Envelope.Time);
+                order = order != 0 ? order : string.CompareOrdinal(a.Envelope.Id, b.Envelope.Id);
+                return order != 0 ? order : string.CompareOrdinal(a.Key, b.Key);
+            }
+        );
 
     /// <summary>
     /// A comparer that puts the records with the highest rating counts first. Counts only grow, so an author's newer record for a playbook lesson sorts before
@@ -47,7 +67,7 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
                 order = order != 0 ? order : b.Count.Harmful.CompareTo(a.Count.Harmful);
                 order = order != 0 ? order : b.Envelope.Time.CompareTo(a.Envelope.Time);
                 order = order != 0 ? order : string.CompareOrdinal(a.Envelope.Id, b.Envelope.Id);
-                order = order != 0 ? order : string.CompareOrdinal(a.BulletId, b.BulletId);
+                order = order != 0 ? order : string.CompareOrdinal(a.Key, b.Key);
                 return order != 0 ? order : string.CompareOrdinal(a.Count.Text, b.Count.Text);
             }
         );

@@ -15,13 +15,15 @@ internal static class NearDuplicates
 
     /// <summary>Groups playbook lessons that have nearly the same text. The first lesson of each group provides the group's id and text.</summary>
     /// <param name="drafts">The bullets to group, which must be distinct.</param>
+    /// <param name="replaced">The ids of the replaced lessons.</param>
     /// <remarks>
-    /// Only lessons that trusted authors have rated are compared. This prevents an untrusted author from replacing the text of an established lesson.
+    /// Only lessons that trusted authors have rated are compared. This prevents an untrusted author from replacing the text of an established lesson. A
+    /// correction is never grouped, because it may differ from the old lesson in a single word.
     /// </remarks>
-    public static IEnumerable<IReadOnlyList<BulletDraft>> Group(IReadOnlyList<BulletDraft> drafts)
+    public static IEnumerable<IReadOnlyList<BulletDraft>> Group(IReadOnlyList<BulletDraft> drafts, IReadOnlySet<string> replaced)
     {
         var comparable = drafts
-            .Where(draft => !draft.IsDerived)
+            .Where(draft => draft is { IsDerived: false, IsAccepted: true, Replaces.Count: 0 } && !replaced.Contains(draft.Id))
             .Select(draft => (Draft: draft, Evidence: draft.GetWeightedEvidence()))
             .Where(entry => entry.Evidence.IsProven || entry.Evidence.Neutral > 0)
             .OrderByDescending(entry => entry.Evidence.Helpful + entry.Evidence.Harmful)
@@ -32,7 +34,7 @@ internal static class NearDuplicates
         var groups = new Dictionary<string, List<(BulletTextFeatures Text, List<BulletDraft> Members)>>(StringComparer.Ordinal);
         foreach (var draft in comparable.OrderBy(draft => draft.Id, StringComparer.Ordinal))
         {
-            var text = BulletTextFeatures.FromText(draft.Text);
+            var text = draft.Features;
             var bucket = draft.Section + '\n' + text.Key;
             var candidates = groups.TryGetValue(bucket, out var known) ? known : groups[bucket] = [];
             var members = candidates.Find(group => group.Text.IsNearDuplicateOf(text)).Members;

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
@@ -11,7 +12,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// </summary>
 internal sealed class Playbook
 {
-    /// <summary>The maximum number of bullets in a playbook.</summary>
+    /// <summary>The maximum number of bullets in a context, and of strangers' bullets in a playbook.</summary>
     public const int MaxBullets = 512;
 
     /// <summary>
@@ -19,54 +20,139 @@ internal sealed class Playbook
     /// </summary>
     public const ulong MaxCountPerAuthor = 10;
 
-    private readonly Dictionary<string, EvaluatedBullet> _byId = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, BulletDraft> _drafts;
 
-    private readonly Dictionary<string, (string Section, string Text)> _spellings;
-
-    private Playbook(
-        IReadOnlyList<EvaluatedBullet> all,
-        Dictionary<string, (string Section, string Text)> spellings,
-        IReadOnlyList<InsightRecord> records,
-        AuthorWeights weights
-    )
-    {
-        Records = records;
-        All = all;
-        Weights = weights;
-        _spellings = spellings;
-        Visible = [.. all.Where(bullet => !bullet.IsHidden).Take(MaxBullets).Select(bullet => bullet.View)];
-        foreach (var bullet in all)
-        {
-            foreach (var id in bullet.Members)
-            {
-                _byId[id] = bullet;
-            }
-        }
-    }
+    private Playbook(IReadOnlyList<EvaluatedBullet> all, Dictionary<string, BulletDraft> drafts, AuthorWeights weights) =>
+        (All, _drafts, Weights) = (all, drafts, weights);
 
     /// <summary>All lessons, including hidden ones, best first.</summary>
     public IReadOnlyList<EvaluatedBullet> All { get; }
 
-    /// <summary>The counters that the playbook was built from.</summary>
-    public IReadOnlyList<InsightRecord> Records { get; }
+    /// <summary>The lessons and votes that the playbook was built from.</summary>
+    public IEnumerable<InsightRecord> Records => _drafts.Values.SelectMany(draft => draft.Records).Where(record => record.HasText);
 
     /// <summary>How much this peer trusted each author when the playbook was built.</summary>
     public AuthorWeights Weights { get; }
 
-    /// <summary>The bullets that are shown to callers, best first.</summary>
-    public IReadOnlyList<BulletView> Visible { get; }
+    /// <summary>The lessons that are not pruned, deleted or rejected, best first. Pending and replaced lessons are included.</summary>
+    public IReadOnlyList<BulletView> Listed => field ??= [.. All.Where(bullet => !bullet.IsHidden).Select(bullet => bullet.View)];
+
+    /// <summary>The lessons that are delivered to this peer's agents, best first: the active lessons, and the pending lessons that this peer wrote.</summary>
+    public IReadOnlyList<BulletView> Visible =>
+        field ??= [
+            .. Listed.Where(view =>
+                view.Status == LessonStatus.Active || (view is { Status: LessonStatus.Pending, IsGenerated: false } && view.Author == Weights.Self)
+            ),
+        ];
+
+    private Dictionary<string, EvaluatedBullet> ById =>
+        field ??= All.SelectMany(bullet => bullet.Members, (bullet, id) => KeyValuePair.Create(id, bullet)).ToDictionary(StringComparer.Ordinal);
 
     /// <summary>Builds the playbook.</summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="derived">The bullets derived from the stored runs.</param>
     /// <param name="reflected">The counters and tombstones from peers' reflections.</param>
     /// <param name="weights">The author weights.</param>
-    public static Playbook Build(string taskType, IEnumerable<DerivedBullet> derived, PlaybookRecords reflected, AuthorWeights weights)
+    /// <param name="review">The review rules for trusted records, or null for strangers' records, which replace nothing.</param>
+    /// <param name="exempt">The bullets that can be derived without any run that needs review.</param>
+    /// <param name="previous">An earlier playbook with the same weights and review rules, whose unchanged lessons are reused. May be null.</param>
+    public static Playbook Build(
+        string taskType,
+        IEnumerable<DerivedBullet> derived,
+        PlaybookRecords reflected,
+        AuthorWeights weights,
+        ReviewRules? review = null,
+        IEnumerable<DerivedBullet>? exempt = null,
+        Playbook? previous = null
+    )
     {
-        var drafts = new Dictionary<string, BulletDraft>(StringComparer.Ordinal);
+        string GetId(DerivedBullet bullet) => PlaybookRules.ComputeBulletId(taskType, bullet.Section, bullet.Text);
+
+        var generated = derived.ToLookup(GetId);
+        var exemptIds = (exempt ?? []).Select(GetId).ToHashSet();
+        var records = reflected.Insights.ToLookup(record => record.BulletId);
+        var tombstones = reflected.Tombstones.ToLookup(tombstone => tombstone.BulletId);
+        var drafts = new Dictionary<string, BulletDraft>(records.Count, StringComparer.Ordinal);
+
+        // Votes repeat a lesson's text, but they must not keep it alive after its authors have retracted it or lost this peer's trust.
+        foreach (var id in records.Where(bullet => bullet.Any(record => record.IsProposal)).Select(bullet => bullet.Key).Concat(generated.Select(g => g.Key)))
+        {
+            drafts[id] =
+                previous?.FindDraft(id) is { IsDerived: false } known
+                && !generated.Contains(id)
+                && known.Records.SequenceEqual(records[id], ReferenceEqualityComparer.Instance)
+                && known.Tombstones.SequenceEqual(tombstones[id])
+                    ? known
+                    : CreateDraft(id, [.. generated[id]], [.. records[id]], [.. tombstones[id]], weights, review, exemptIds.Contains(id));
+        }
+
+        var replacements = review is null ? [] : FindReplacements(drafts);
+        var all = NearDuplicates
+            .Group([.. drafts.Values], replacements.Keys.ToHashSet())
+            .Select(group => group is [var single] ? single.Evaluated : BulletPruning.Evaluate(group, weights))
+            .Select(bullet =>
+                replacements.TryGetValue(bullet.View.Id, out var replacement)
+                    ? bullet with
+                    {
+                        View = bullet.View with { Status = LessonStatus.Replaced, ReplacedBy = replacement },
+                    }
+                    : bullet
+            );
+        return new Playbook([.. all.Order(EvaluatedBullet.BestFirst)], drafts, weights);
+    }
+
+    /// <summary>Returns the records and the exact text of a lesson, even if the lesson is hidden. Returns null if the lesson is unknown.</summary>
+    public BulletDraft? FindDraft(string bulletId) => _drafts.GetValueOrDefault(bulletId);
+
+    /// <summary>Returns the group of nearly identical lessons that contains a lesson, or null if the id is unknown.</summary>
+    public EvaluatedBullet? FindGroup(string bulletId) => ById.GetValueOrDefault(bulletId);
+
+    /// <summary>
+    /// Returns the lesson with the given id, or null if the id is unknown. If the lesson was grouped with nearly identical lessons, returns the lesson that
+    /// represents the whole group instead.
+    /// </summary>
+    public BulletView? Find(string bulletId) => FindGroup(bulletId)?.View;
+
+    /// <summary>Maps each replaced lesson to its newest correction. Concurrent corrections all stay active.</summary>
+    private static Dictionary<string, string> FindReplacements(Dictionary<string, BulletDraft> drafts)
+    {
+        var replacements = new Dictionary<string, string>(StringComparer.Ordinal);
+        var corrections = drafts.Values.Where(draft => draft.Replaces.Count > 0 && draft.Review.IsAccepted);
+        foreach (var correction in corrections.OrderBy(draft => draft.Proposals[0].CreatedAt).ThenBy(draft => draft.Id, StringComparer.Ordinal))
+        {
+            foreach (var id in correction.Replaces)
+            {
+                replacements[id] = correction.Id;
+            }
+        }
+
+        return replacements;
+    }
+
+    private static BulletDraft CreateDraft(
+        string id,
+        List<DerivedBullet> derived,
+        List<InsightRecord> records,
+        List<TombstoneRecord> tombstones,
+        AuthorWeights weights,
+        ReviewRules? review,
+        bool isExempt
+    )
+    {
+        var proposals = records
+            .Where(record => record.IsProposal)
+            .OrderBy(record => record.CreatedAt)
+            .ThenBy(record => record.Author + record.Key, StringComparer.Ordinal)
+            .Select(record => (Record: record, Review: review?.Evaluate(record, records) ?? default))
+            .ToList();
+        var outcomes = proposals.ConvertAll(proposal => proposal.Review);
+        var draft = new BulletDraft(id, derived.Count > 0 ? derived[0].Section : proposals[0].Record.Count.Section, weights)
+        {
+            Records = records,
+            Tombstones = tombstones,
+        };
         foreach (var bullet in derived)
         {
-            var draft = GetOrAddDraft(PlaybookRules.ComputeBulletId(taskType, bullet.Section, bullet.Text), bullet.Section);
             draft.MarkDerived(bullet.Text);
             var runs = bullet.Helpful.Concat(bullet.Harmful).Concat(bullet.Context).ToList();
             var audience = runs.Select(run => run.Audience).Distinct().ToList() is [var common] ? common : Audience.Private;
@@ -83,52 +169,28 @@ internal sealed class Playbook
             }
 
             draft.AddSources(runs.Select(run => new BulletSource(run.Id, run.Author)));
+            outcomes.Add(review?.Evaluate(runs, isExempt, records) ?? default);
         }
 
-        // Votes repeat a lesson's text, but they must not keep it alive after its authors have retracted it or lost this peer's trust.
-        var proposed = reflected.Insights.Where(record => record.IsProposal).Select(record => record.BulletId).ToHashSet(StringComparer.Ordinal);
-        List<InsightRecord> records = [.. reflected.Insights.Where(record => !record.IsRetraction && proposed.Contains(record.BulletId))];
-        foreach (var record in records)
+        // The best outcome decides, so a report that awaits review cannot suspend an accepted lesson.
+        draft.Review = outcomes.MinBy(outcome => (!outcome.IsAccepted, outcome.IsRejected));
+        draft.Proposals = [.. proposals.Where(proposal => proposal.Review.IsAccepted == draft.Review.IsAccepted).Select(proposal => proposal.Record)];
+        draft.IsDeleted =
+            records.Exists(record => record.Author == weights.Self && record.Count.Mark == BulletMark.Hidden)
+            && !proposals.Exists(proposal => proposal.Record.Author == weights.Self);
+        foreach (var record in draft.Proposals)
         {
-            var draft = GetOrAddDraft(record.BulletId, record.Count.Section);
-            if (record.IsProposal)
-            {
-                draft.AddOrigin(record.Envelope.Time, record.Author, record.Envelope.Audience);
-            }
+            draft.AddOrigin(record.CreatedAt, record.Author, record.Envelope.Audience);
+            draft.UpdateFirstSeen(record.CreatedAt);
+        }
 
+        foreach (var record in records.Where(record => record.HasText))
+        {
             draft.AddSpelling(record.Count.Text, record.Author);
-            draft.UpdateFirstSeen(record.Envelope.Time);
             draft.AddEvidence(record.Author, record.Evidence);
             draft.AddSources(record.Sources.Select(source => new BulletSource(source, record.Author)));
         }
 
-        foreach (var tombstones in reflected.Tombstones.GroupBy(tombstone => tombstone.BulletId, StringComparer.Ordinal))
-        {
-            if (drafts.TryGetValue(tombstones.Key, out var draft))
-            {
-                draft.Tombstones = [.. tombstones];
-            }
-        }
-
-        return new Playbook(
-            [.. NearDuplicates.Group([.. drafts.Values]).Select(group => BulletPruning.Evaluate(group, weights)).Order(EvaluatedBullet.BestFirst)],
-            drafts.Values.ToDictionary(draft => draft.Id, draft => (draft.Section, draft.Text), StringComparer.Ordinal),
-            records,
-            weights
-        );
-
-        BulletDraft GetOrAddDraft(string id, string section) =>
-            drafts.TryGetValue(id, out var known) ? known : drafts[id] = new BulletDraft(id, section, weights);
+        return draft;
     }
-
-    /// <summary>
-    /// Returns the section and exact text that this peer uses for a lesson, even if the lesson is hidden. Returns null if the lesson is unknown.
-    /// </summary>
-    public (string Section, string Text)? FindSpelling(string bulletId) => _spellings.TryGetValue(bulletId, out var spelling) ? spelling : null;
-
-    /// <summary>
-    /// Returns the lesson with the given id, or null if the id is unknown. If the lesson was grouped with nearly identical lessons, returns the lesson that
-    /// represents the whole group instead.
-    /// </summary>
-    public BulletView? Find(string bulletId) => _byId.GetValueOrDefault(bulletId)?.View;
 }

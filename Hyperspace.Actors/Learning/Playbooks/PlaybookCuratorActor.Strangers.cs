@@ -26,13 +26,18 @@ internal sealed partial class PlaybookCuratorActor
         base.PostStop();
     }
 
+    private PlaybookCuratorState CreateStrangersState() =>
+        PlaybookCuratorState.Empty(_state.TaskType, _state.Playbook.Self, _services.Reflector, PlaybookLimits.Strangers);
+
     /// <summary>Moves the records of authors that have become trusted to the playbook.</summary>
     private void OnTrustChanged()
     {
+        // The end of a review can make a correction effective.
+        SchedulePrune();
         var records = _strangers.Envelopes.ToLookup(Access.IsTrusted);
         if (records.Contains(true))
         {
-            var empty = PlaybookCuratorState.Empty(_state.TaskType, _state.Playbook.Self, _services.Reflector).WithRuns(_strangers.Runs);
+            var empty = CreateStrangersState().WithRuns(_strangers.Runs);
             _strangers = records[false].Aggregate(empty, (state, envelope) => state.Add(envelope, out _));
             OnIngest(new TaskTypeMessages.Ingest([.. records[true]]));
         }
@@ -52,6 +57,6 @@ internal sealed partial class PlaybookCuratorActor
             _cachedPublicPlaybook = cached = (_strangers, version, _strangers.BuildPlaybook(weights, records));
         }
 
-        return [.. cached.Playbook.Visible.Where(bullet => trusted.Find(bullet.Id) is null)];
+        return [.. cached.Playbook.Visible.Where(bullet => trusted.FindDraft(bullet.Id) is null).Take(Playbook.MaxBullets)];
     }
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
@@ -37,13 +38,16 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
     private long? _runsSelectedAt;
     private bool _hasUnsavedRetractions;
     private (PlaybookCuratorState State, Playbook Playbook)? _cachedPlaybook;
+    private ReviewRules? _review;
+    private long? _reviewVersion;
 
     public PlaybookCuratorActor(string taskType, LearningServices services, IActorRef reflector)
         : base("learning-" + taskType + "-playbook", Journals.Default)
     {
         _services = services;
         _reflector = reflector;
-        _strangers = _state = PlaybookCuratorState.Empty(taskType, services.Trajectories.Identity.PeerId.ToString(), services.Reflector);
+        _state = PlaybookCuratorState.Empty(taskType, services.Trajectories.Identity.PeerId.ToString(), services.Reflector);
+        _strangers = CreateStrangersState();
 
         Recover<EnvelopeKept>(Apply);
         Recover<SnapshotOffer>(offer =>
@@ -59,6 +63,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         Command<TrajectoryCommands.Reflect>(OnReflect);
         Command<TrajectoryCommands.GetPlaybook>(_ => Sender.Tell(new PlaybookView(taskType, GetPlaybook().Visible) { PublicBullets = GetPublicBullets() }));
         Command<TrajectoryCommands.Retract>(OnRetract);
+        Command<ILessonCommand>(OnLessonCommand);
         Command<TrajectoryMessages.WorkingSetChanged>(changed =>
         {
             var isFirst = _runs is null;
@@ -81,12 +86,14 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private LearningAccess Access => _services.Trajectories.Access;
 
+    private LessonEditor Editor => new(_state.TaskType, _state.Playbook, GetPlaybook(), Access);
+
     protected override bool RetainsEvents => false;
 
     protected override object WriteFailedReply =>
         new Refusal(
             ErrorCodes.JournalFailed,
-            "Failed to persist the lessons learned from the run, so they were not published. Check the disk or the database, then try again."
+            "Failed to persist the change to the lessons, so it was not published. Check the disk or the database, then try again."
         );
 
     private void OnIngest(TaskTypeMessages.Ingest message)
@@ -160,27 +167,62 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         }
 
         var audience = command.Audience ?? Access.GetDefaultAudience(command.Folder);
-        var effect = command.Success ? BulletEffect.Helpful : BulletEffect.Harmful;
-        var reflection = new Reflection([], [.. insights.Select(text => new Insight(PlaybookSections.Insights, text, effect))]);
-        var changes = Reflect(reflection, TrajectoryReference.FindId(command.Execution), audience);
+        var runId = TrajectoryReference.FindId(command.Execution);
+        var lessons = insights
+            .Select(text => new BulletCount
+            {
+                Section = PlaybookSections.Insights,
+                Text = text,
+                Project = command.Project ?? "",
+            })
+            .DistinctBy(lesson => PlaybookRules.GetBulletId(_state.TaskType, lesson))
+            .ToList();
         if (command.IsPreview)
         {
-            Sender.Tell(new BulletsReflected([.. changes.Select(change => ToPreview(change.Delta.Bullets[0], audience))], audience));
+            Sender.Tell(new BulletsReflected([.. lessons.Select(lesson => ToPreview(lesson, runId, audience))], audience));
             return;
         }
 
         Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(audience.IsPublic));
-        PublishDeltas(changes, () => Sender.Tell(new BulletsReflected(FindInsightBullets(insights), audience)));
+        PublishDeltas([.. lessons.SelectMany(lesson => Editor.Report(lesson, audience, runId))], () =>
+            Sender.Tell(new BulletsReflected(FindInsightBullets(insights), audience))
+        );
+    }
+
+    private void OnLessonCommand(ILessonCommand command)
+    {
+        var edit = Editor.Decide(command);
+        if (edit.IsRefused)
+        {
+            Sender.Tell(edit.Refusal);
+            return;
+        }
+
+        var (id, changes) = edit.Value;
+        if (command is LessonCommands.Add or LessonCommands.Publish)
+        {
+            Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(changes.Any(change => change.Audience.IsPublic)));
+        }
+
+        PublishDeltas(changes, () => Sender.Tell(
+                command switch
+                {
+                    LessonCommands.Delete => new Retracted([
+                        .. changes.Where(c => c.Delta.Bullets[0].Mark == BulletMark.None).Select(c => c.Audience).Distinct(),
+                    ]),
+                    LessonCommands.Review => new LessonReviewed(changes[0].Audience),
+                    _ => (object?)GetPlaybook().Find(id) ?? new Refusal(ErrorCodes.Conflict, "The lesson was pruned because it was rated as wrong. Reword it."),
+                }
+            ));
     }
 
     private List<(PlaybookDelta Delta, Audience Audience)> Reflect(Reflection reflection, string? trajectoryId, Audience audience) =>
         [.. _state.Reflect(reflection, trajectoryId, GetPlaybook(), audience).Select(delta => (delta, audience))];
 
-    private BulletView ToPreview(BulletCount count, Audience audience)
+    private BulletView ToPreview(BulletCount lesson, string? runId, Audience audience)
     {
-        var score = default(WeightedEvidence).Plus(BulletEvidence.From(count), WeightedEvidence.Unit).Score;
-        var id = PlaybookRules.GetBulletId(_state.TaskType, count);
-        return new BulletView(id, count.Section, count.Text, count.Helpful, count.Harmful, score, [.. count.Sources], Authors: 1)
+        var id = PlaybookRules.GetBulletId(_state.TaskType, lesson);
+        return new BulletView(id, lesson.Section, lesson.Text, 0, 0, default(WeightedEvidence).Score, runId is null ? [] : [runId], Authors: 1)
         {
             Author = _state.Playbook.Self,
             Audience = audience,
@@ -214,7 +256,10 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
                 Access.GetFeedbackAudience(state.GetTombstoneAudience(tombstone.BulletId, playbook))
             )
         );
-        PublishDeltas([.. tombstones, .. state.FindOrphanedVotes().SelectMany(id => state.Retract(_state.TaskType, id))], () => { });
+        PublishDeltas(
+            [.. tombstones, .. state.FindOrphanedVotes(playbook).SelectMany(id => state.Retract(_state.TaskType, id)), .. Editor.RetractCorrected()],
+            () => { }
+        );
     }
 
     private List<BulletView> FindInsightBullets(IEnumerable<string> insights) =>
@@ -278,10 +323,15 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             _strangers = _strangers.WithRuns(Access.SelectFromStrangers(_runs ?? []));
         }
 
+        if (_reviewVersion != version)
+        {
+            (_reviewVersion, _review, _cachedPlaybook) = (version, new ReviewRules(_state.Playbook.Self, Access.Directory.Circles), null);
+        }
+
         if (_cachedPlaybook is not { } cached || cached.State != _state)
         {
             var records = LegacyVotes.SelectTrusted(_state.Playbook, Access.IsTrusted, _runs ?? []);
-            _cachedPlaybook = cached = (_state, _state.BuildPlaybook(AuthorWeights.Uniform(_state.Playbook.Self), records));
+            _cachedPlaybook = cached = (_state, _state.BuildPlaybook(AuthorWeights.Uniform(_state.Playbook.Self), records, _review, _cachedPlaybook?.Playbook));
         }
 
         return cached.Playbook;
@@ -315,10 +365,18 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
     {
         var slot =
             audience.CircleId is null ? ""
+            : delta.Bullets is [{ Mark: not BulletMark.None } review] ? "review/" + review.RetractedId
             : delta.Bullets.Count > 0 ? "lesson/" + PlaybookRules.GetBulletId(delta.TaskType, delta.Bullets[0])
             : "pruned/" + delta.Tombstones[0].BulletId;
         delta.MarksVotes = true;
         var (keys, time) = (_services.Trajectories.Identity.Keys, _services.Trajectories.Clock.Next());
+
+        // A clock that is behind the admin's must not date a new lesson before the start of the review.
+        if (delta.Bullets is [{ Text.Length: > 0, IsVote: false, CreatedMs: 0 } lesson] && Access.Directory.FindCircle(audience)?.ReviewSinceMs is { } since)
+        {
+            lesson.CreatedMs = Math.Max(since, time.WallMs);
+        }
+
         return SignedEnvelope.Seal(keys, EnvelopeTypes.PlaybookDelta, delta.ToByteArray(), time, audience: audience, slot: slot);
     }
 
@@ -356,7 +414,9 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         _pace.RecordEvent(e.Envelope.Length);
         var envelope = LearningJournal.OpenEnvelope(e);
         _state = _state.Add(envelope, out _);
-        _hasUnsavedRetractions |= PlaybookDelta.Parser.ParseFrom(envelope.Payload.Span).Bullets.Any(bullet => bullet.RetractedId.Length > 0);
+        _hasUnsavedRetractions |= PlaybookDelta
+            .Parser.ParseFrom(envelope.Payload.Span)
+            .Bullets.Any(bullet => bullet is { RetractedId.Length: > 0, Mark: BulletMark.None });
         if (!e.Reflected.IsEmpty)
         {
             _state = _state.WithReflected(e.Reflected);

@@ -21,13 +21,13 @@ internal sealed class PlaybookCuratorState
 
     private readonly IReflector _reflector;
     private readonly ImmutableList<ByteString> _reflectedRunIds;
-    private (IReadOnlyList<StoredTrajectory> Runs, IReadOnlyList<DerivedBullet> Bullets)? _derived;
+    private (Derivation All, Derivation Exempt)? _derived;
 
     private PlaybookCuratorState(
         string taskType,
         IReflector reflector,
         IReadOnlyList<StoredTrajectory> runs,
-        (IReadOnlyList<StoredTrajectory> Runs, IReadOnlyList<DerivedBullet> Bullets)? derived,
+        (Derivation All, Derivation Exempt)? derived,
         PlaybookState playbook,
         ImmutableList<ByteString> reflected
     )
@@ -49,7 +49,7 @@ internal sealed class PlaybookCuratorState
     /// <summary>The ratings that peers have reported for each playbook lesson, and their decisions to remove lessons.</summary>
     public PlaybookState Playbook { get; }
 
-    /// <summary>The signed envelopes that contain the stored lesson ratings and pruning decisions. Envelopes with the most ratings come first.</summary>
+    /// <summary>The signed envelopes that contain the stored lesson ratings and pruning decisions.</summary>
     public IReadOnlyList<SignedEnvelope> Envelopes => field ??= [.. Playbook.Envelopes];
 
     /// <summary>Creates an empty state.</summary>
@@ -90,15 +90,21 @@ internal sealed class PlaybookCuratorState
     /// </summary>
     /// <param name="weights">The author weights.</param>
     /// <param name="records">The counters and tombstones to use, or null for all of those in this state.</param>
-    public Playbook BuildPlaybook(AuthorWeights weights, PlaybookRecords? records = null)
+    /// <param name="review">The review rules for trusted records, or null for strangers' records, which replace nothing.</param>
+    /// <param name="previous">An earlier playbook with the same weights and review rules, whose unchanged lessons are reused. May be null.</param>
+    public Playbook BuildPlaybook(AuthorWeights weights, PlaybookRecords? records = null, ReviewRules? review = null, Playbook? previous = null)
     {
         var trusted = weights.PreferTrusted(Runs, run => run.Author);
-        if (_derived is not { } derived || !derived.Runs.SequenceEqual(trusted))
-        {
-            _derived = derived = (trusted, _reflector.Reflect(trusted));
-        }
+        var all = Derive(trusted, _derived?.All);
 
-        return Playbooks.Playbook.Build(TaskType, derived.Bullets, records ?? Playbook.Select(), weights);
+        // A run that needs review must not suspend a lesson that the other runs already support.
+        List<StoredTrajectory> exemptRuns = [.. trusted.Where(run => review?.FindCircle(run) is null)];
+        var exempt = exemptRuns.Count == trusted.Count ? all : Derive(exemptRuns, _derived?.Exempt);
+        _derived = (all, exempt);
+        return Playbooks.Playbook.Build(TaskType, all.Bullets, records ?? Playbook.Select(), weights, review, exempt.Bullets, previous);
+
+        Derivation Derive(IReadOnlyList<StoredTrajectory> runs, Derivation? cached) =>
+            cached is not null && cached.Runs.SequenceEqual(runs) ? cached : new Derivation(runs, _reflector.Reflect(runs));
     }
 
     /// <summary>Converts the analysis of a run (a reflection) into playbook changes. See <see cref="PlaybookState.Reflect"/>.</summary>
@@ -114,4 +120,6 @@ internal sealed class PlaybookCuratorState
         snapshot.SharedEnvelopes.AddRange(LearningJournal.ToSnapshot(Envelopes, isShared: true));
         return snapshot;
     }
+
+    private sealed record Derivation(IReadOnlyList<StoredTrajectory> Runs, IReadOnlyList<DerivedBullet> Bullets);
 }

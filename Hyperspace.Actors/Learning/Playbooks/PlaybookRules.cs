@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
@@ -39,18 +40,28 @@ public static partial class PlaybookRules
     /// <summary>The maximum value of one author's counter.</summary>
     public const ulong MaxCount = 1_000_000;
 
+    /// <summary>The maximum number of tools that a lesson lists.</summary>
+    public const int MaxTools = 32;
+
+    /// <summary>The maximum length of a tool id in a lesson, in UTF-8 bytes.</summary>
+    public const int MaxToolIdBytes = 200;
+
+    /// <summary>The maximum number of lessons that one lesson replaces.</summary>
+    public const int MaxReplaced = 16;
+
+    private const int MaxToolHashLength = 64;
     private const int BulletIdLength = 32;
     private const int MaxPeerIdLength = 64;
 
     /// <summary>
     /// Computes the id of a playbook lesson, which is the same on every peer. The id is a hash of the task type, the section and the text. Case, spacing and
-    /// final punctuation are ignored.
+    /// final punctuation are ignored. The id of a correction also covers the ids that it replaces, so corrections cannot form a cycle.
     /// </summary>
-    public static string ComputeBulletId(string taskType, string section, string text)
+    public static string ComputeBulletId(string taskType, string section, string text, IEnumerable<string>? replaces = null)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         Span<byte> length = stackalloc byte[sizeof(int)];
-        foreach (var part in (ReadOnlySpan<string>)[taskType, section, Normalize(text)])
+        foreach (var part in (ReadOnlySpan<string>)[taskType, section, Normalize(text), .. replaces ?? []])
         {
             var bytes = Encoding.UTF8.GetBytes(part);
             BinaryPrimitives.WriteInt32BigEndian(length, bytes.Length);
@@ -63,7 +74,7 @@ public static partial class PlaybookRules
 
     /// <summary>Returns the id of the lesson that a record counts or retracts.</summary>
     public static string GetBulletId(string taskType, BulletCount count) =>
-        count.RetractedId.Length > 0 ? count.RetractedId : ComputeBulletId(taskType, count.Section, count.Text);
+        count.RetractedId.Length > 0 ? count.RetractedId : ComputeBulletId(taskType, count.Section, count.Text, count.Replaces);
 
     /// <summary>Returns true if the string has the format of a playbook lesson's id.</summary>
     public static bool IsBulletId(string? text) => text is { Length: BulletIdLength } && text.All(char.IsAsciiHexDigitLower);
@@ -79,6 +90,9 @@ public static partial class PlaybookRules
         && text.EnumerateRunes().All(IsVisible)
         && Normalize(text).Length > 0
         && text == NormalizeSpaces(text);
+
+    /// <summary>Returns true if a lesson can list the string as a tool id.</summary>
+    public static bool IsValidToolId(string id) => IsValidText(id) && Encoding.UTF8.GetByteCount(id) <= MaxToolIdBytes;
 
     /// <summary>Trims the string and replaces each sequence of Unicode space characters with a single space.</summary>
     public static string NormalizeSpaces(string text) => Spaces().Replace(text, " ").Trim();
@@ -123,7 +137,7 @@ public static partial class PlaybookRules
                     ErrorCodes.InvalidParams,
                     "Invalid bullet (lesson) in the playbook update. The section name may contain only a-z and '-', and the text must be a single "
                         + "line of visible characters. The helpful, harmful and neutral counts must not exceed their maximum. "
-                        + "Each source must be a trajectory id."
+                        + "Each source must be a trajectory id. The project, tools and replaced ids must be well-formed and within their limits."
                 )
             : !delta.Tombstones.All(IsValidTombstone)
                 ? new Refusal(
@@ -142,7 +156,13 @@ public static partial class PlaybookRules
         )
         && IsWithinLimits(BulletEvidence.From(bullet))
         && bullet.Sources.Count <= MaxSources
-        && bullet.Sources.All(TrajectoryRules.IsTrajectoryId);
+        && bullet.Sources.All(TrajectoryRules.IsTrajectoryId)
+        && (bullet.Mark == BulletMark.None || bullet.RetractedId.Length > 0)
+        && (bullet.Project.Length == 0 || (bullet.Project.Length <= ProjectNames.MaxLength && IsValidText(bullet.Project)))
+        && bullet.Replaces.Count <= MaxReplaced
+        && bullet.Replaces.All(IsBulletId)
+        && bullet.Tools.Count <= MaxTools
+        && bullet.Tools.All(tool => IsValidToolId(tool.Id) && tool.DefinitionHash.Length <= MaxToolHashLength);
 
     private static bool IsValidTombstone(BulletTombstone tombstone) =>
         IsBulletId(tombstone.BulletId)

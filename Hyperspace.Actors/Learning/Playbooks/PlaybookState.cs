@@ -17,8 +17,14 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// <param name="MaxPerAuthor">The maximum number of counters, and of tombstones, of any single other author.</param>
 internal sealed record PlaybookLimits(int MaxLocal, int MaxRemote, int MaxLocalTombstones = 4_096, int MaxRemoteTombstones = 2_048, int MaxPerAuthor = 512)
 {
-    /// <summary>The default limits: 512 records for this peer, 512 for each other author, and 2,048 for all other authors combined.</summary>
-    public static PlaybookLimits Default { get; } = new(512, 2_048);
+    /// <summary>The limits for this peer and trusted authors: 8,192 records for each author, and 32,768 for all other authors combined.</summary>
+    public static PlaybookLimits Default { get; } = new(8_192, 32_768, MaxPerAuthor: 8_192) { EvictsOldest = true };
+
+    /// <summary>The limits for strangers: 512 records for each author, and 2,048 for all authors combined.</summary>
+    public static PlaybookLimits Strangers { get; } = new(0, 2_048);
+
+    /// <summary>Whether another author's oldest record is evicted, instead of the record with the fewest ratings, which may be a new lesson.</summary>
+    public bool EvictsOldest { get; init; }
 }
 
 /// <summary>
@@ -52,8 +58,8 @@ internal sealed class PlaybookState
     /// <summary>This peer's id.</summary>
     public string Self { get; }
 
-    /// <summary>All authors' outcome counts, highest first.</summary>
-    public IReadOnlyList<InsightRecord> Records => field ??= [.. _local.Records.Concat(_remote.Records).Order(InsightRecord.MostEvidenceFirst)];
+    /// <summary>All authors' records, in no particular order.</summary>
+    public IReadOnlyList<InsightRecord> Records => field ??= [.. _local.Records, .. _remote.Records];
 
     /// <summary>
     /// The records of all decisions to prune a playbook lesson. They are sorted by the number of ratings behind each decision, highest first.
@@ -61,7 +67,7 @@ internal sealed class PlaybookState
     public IReadOnlyList<TombstoneRecord> Tombstones =>
         field ??= [.. _localTombstones.Records.Concat(_remoteTombstones.Records).Order(TombstoneRecord.MostCoveredFirst)];
 
-    /// <summary>The signed messages that contain the stored lesson ratings, without duplicates, highest counts first.</summary>
+    /// <summary>The signed messages that contain the stored lesson ratings, without duplicates.</summary>
     public IEnumerable<SignedEnvelope> Envelopes =>
         Records
             .Select(record => record.Envelope)
@@ -72,8 +78,13 @@ internal sealed class PlaybookState
     public static PlaybookState Empty(string self, PlaybookLimits limits) =>
         new(
             self,
-            AuthorPool<InsightRecord>.Empty(limits.MaxLocal, int.MaxValue, InsightRecord.MostEvidenceFirst),
-            AuthorPool<InsightRecord>.Empty(limits.MaxRemote, limits.MaxPerAuthor, InsightRecord.MostEvidenceFirst),
+            AuthorPool<InsightRecord>.Empty(limits.MaxLocal, int.MaxValue, InsightRecord.MostEvidenceFirst, InsightRecord.NewestFirst),
+            AuthorPool<InsightRecord>.Empty(
+                limits.MaxRemote,
+                limits.MaxPerAuthor,
+                InsightRecord.MostEvidenceFirst,
+                limits.EvictsOldest ? InsightRecord.NewestFirst : null
+            ),
             AuthorPool<TombstoneRecord>.Empty(limits.MaxLocalTombstones, int.MaxValue, TombstoneRecord.MostCoveredFirst),
             AuthorPool<TombstoneRecord>.Empty(limits.MaxRemoteTombstones, limits.MaxPerAuthor, TombstoneRecord.MostCoveredFirst)
         );
@@ -94,7 +105,7 @@ internal sealed class PlaybookState
     public IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Retract(string taskType, string bulletId) =>
         [
             .. _local
-                .Records.Where(record => record.BulletId == bulletId && !record.IsRetraction)
+                .Records.Where(record => record.BulletId == bulletId && record.HasText)
                 .Select(record =>
                     (
                         // With equal counters, the later record wins.
@@ -105,13 +116,14 @@ internal sealed class PlaybookState
         ];
 
     /// <summary>Returns the ids of retracted lessons whose text is still contained in this peer's votes.</summary>
-    public IEnumerable<string> FindOrphanedVotes() =>
+    public IEnumerable<string> FindOrphanedVotes(Playbook current) =>
         Records
             .GroupBy(record => record.BulletId, StringComparer.Ordinal)
             .Where(bullet =>
                 bullet.Any(record => record.IsRetraction)
                 && !bullet.Any(record => record.IsProposal)
-                && bullet.Any(record => record.Author == Self && !record.IsRetraction)
+                && bullet.Any(record => record.Author == Self && record.HasText)
+                && current.FindDraft(bullet.Key) is not { IsDerived: true }
             )
             .Select(bullet => bullet.Key);
 
@@ -175,70 +187,69 @@ internal sealed class PlaybookState
     /// <param name="audience">The audience whose counters change, or null for the public.</param>
     public IReadOnlyList<PlaybookDelta> Reflect(string taskType, Reflection reflection, string? trajectoryId, Playbook current, Audience? audience = null)
     {
-        var counts = new Dictionary<string, BulletCount>(StringComparer.Ordinal);
-        foreach (var insight in reflection.Insights)
+        var insights = reflection.Insights.Select(insight => (Lesson: new BulletCount { Section = insight.Section, Text = insight.Text }, insight.Effect));
+        var votes =
+            from tag in reflection.Tags
+            let draft = current.FindDraft(tag.BulletId)
+            where draft is { Proposals.Count: > 0 }
+            select (Lesson: draft.ToVote(), Effect: (BulletEffect?)tag.Effect);
+        return
+        [
+            .. insights
+                .Concat(votes)
+                .Select(change => Update(taskType, change.Lesson, change.Effect, trajectoryId, current, audience ?? Audience.Public))
+                .OfType<PlaybookDelta>()
+                .DistinctBy(delta => PlaybookRules.GetBulletId(taskType, delta.Bullets[0])),
+        ];
+    }
+
+    /// <summary>
+    /// Returns the change that reports or rates one lesson, or null if nothing changes. A change holds only one lesson, so that a retraction deletes the text
+    /// together with its envelope.
+    /// </summary>
+    /// <param name="taskType">The task type.</param>
+    /// <param name="lesson">The lesson or vote, without counters.</param>
+    /// <param name="effect">The rating to add, or null to only report the lesson.</param>
+    /// <param name="trajectoryId">The id of the run behind the change, or null if there is none.</param>
+    /// <param name="current">The playbook built from this state.</param>
+    /// <param name="audience">The audience whose counters change.</param>
+    public PlaybookDelta? Update(string taskType, BulletCount lesson, BulletEffect? effect, string? trajectoryId, Playbook current, Audience audience)
+    {
+        var id = PlaybookRules.GetBulletId(taskType, lesson);
+        var known = FindLocalRecord(id, audience);
+
+        // The playbook also recognizes legacy votes, which must not be signed again as lessons.
+        var proposal = current.FindDraft(id)?.Proposals.Contains(known, ReferenceEqualityComparer.Instance) == true ? known : null;
+
+        // An evicted counter resumes from the values in the tombstone. If it restarted at zero, the tombstone would cover the new evidence.
+        var covered = known is null ? _localTombstones.Find(Self, id)?.FindListedEvidence(Self) : null;
+        var hasNewTools = lesson.Tools.Count > 0 && !lesson.Tools.Equals(proposal?.Count.Tools);
+        var isRepeated = effect is null
+            ? covered is not null || (proposal is not null && !hasNewTools)
+            : trajectoryId is not null && known?.Count.Sources.Contains(trajectoryId) == true;
+        if (isRepeated)
         {
-            Count(PlaybookRules.ComputeBulletId(taskType, insight.Section, insight.Text), insight.Effect, () =>
-                new BulletCount { Section = insight.Section, Text = insight.Text }
-            );
+            return null;
         }
 
-        var known = reflection.Tags.Count == 0 ? [] : current.Records.Select(record => record.BulletId).ToHashSet(StringComparer.Ordinal);
-        foreach (var tag in reflection.Tags)
+        var count = proposal is null ? lesson.Clone() : new BulletCount(proposal.Count) { CreatedMs = proposal.CreatedAt.WallMs };
+        var rating = new BulletEvidence(
+            effect == BulletEffect.Helpful ? 1UL : 0,
+            effect == BulletEffect.Harmful ? 1UL : 0,
+            effect == BulletEffect.Neutral ? 1UL : 0
+        );
+        WithCounts(count, (known?.Evidence ?? covered ?? default).Plus(rating).CappedAt(PlaybookRules.MaxCount));
+        if (hasNewTools)
         {
-            if (known.Contains(tag.BulletId) && current.FindSpelling(tag.BulletId) is (var section, var text))
-            {
-                Count(tag.BulletId, tag.Effect, () => new BulletCount
-                    {
-                        Section = section,
-                        Text = text,
-                        IsVote = true,
-                    });
-            }
+            count.Tools.Clear();
+            count.Tools.AddRange(lesson.Tools);
         }
 
-        // One lesson per record, so that a retraction deletes the text together with its envelope.
-        return [.. counts.Values.Select(count => new PlaybookDelta { TaskType = taskType, Bullets = { count } })];
-
-        void Count(string id, BulletEffect? effect, Func<BulletCount> createCount)
-        {
-            // An evicted counter resumes from the values in the tombstone. If it restarted at zero, the tombstone would cover the new evidence.
-            var existing = FindLocalRecord(id, audience)?.Count
-                ?? (_localTombstones.Find(Self, id)?.FindListedEvidence(Self) is { } covered ? WithCounts(createCount(), covered) : null);
-            if (counts.ContainsKey(id) || (existing is not null && (effect is null || (trajectoryId is not null && existing.Sources.Contains(trajectoryId)))))
-            {
-                return;
-            }
-
-            var count = createCount();
-            if (existing is { RetractedId.Length: > 0 })
-            {
-                count = WithCounts(count, BulletEvidence.From(existing));
-            }
-            else if (existing is not null)
-            {
-                // The playbook also recognizes legacy votes, which must not be signed again as lessons.
-                var key = InsightRecord.GetKey(id, audience ?? Audience.Public);
-                var isVote = count.IsVote && !current.Records.Any(record => record.Author == Self && record.Key == key && record.IsProposal);
-                count = existing.Clone();
-                count.IsVote = isVote;
-            }
-
-            count.Helpful = Math.Min(PlaybookRules.MaxCount, count.Helpful + (effect == BulletEffect.Helpful ? 1UL : 0));
-            count.Harmful = Math.Min(PlaybookRules.MaxCount, count.Harmful + (effect == BulletEffect.Harmful ? 1UL : 0));
-            count.Neutral = Math.Min(PlaybookRules.MaxCount, count.Neutral + (effect == BulletEffect.Neutral ? 1UL : 0));
-            if (trajectoryId is not null)
-            {
-                // Keep the newest sources, because those runs are the most likely to be reflected on again.
-                count.Sources.Add(trajectoryId);
-                while (count.Sources.Count > PlaybookRules.MaxSources)
-                {
-                    count.Sources.RemoveAt(0);
-                }
-            }
-
-            counts[id] = count;
-        }
+        // Keep the newest sources, because those runs are the most likely to be reflected on again.
+        IEnumerable<string> sources = known?.Count.Sources ?? [];
+        count.Sources.Clear();
+        count.Sources.AddRange(sources.Union(trajectoryId is null ? [] : [trajectoryId]).TakeLast(PlaybookRules.MaxSources));
+        return new PlaybookDelta { TaskType = taskType, Bullets = { count } };
     }
 
     /// <summary>

@@ -37,6 +37,12 @@ internal static class ApiMethods
             .. FetchMethods.All(actors),
             .. new LearningMethods(actors, services.GetRequiredService<IPubSub>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. LessonResults.Create(services).All(),
+            .. new LessonMethods(
+                actors,
+                LessonResults.Create(services),
+                services.GetRequiredService<IPeerDirectory>(),
+                services.GetRequiredService<ToolHashes>()
+            ).All(),
             .. MatrixMethods.All(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<PeerOptions>().Share),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),

@@ -43,7 +43,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                 (Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.SetDefault(r.Name, NormalizeFolder(r.Folder)), ct)
             ),
             ApiMethod.Create(
-                (Dto.CircleConfigure r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.SetResultSharing(r.Name, r.ShareResults), ct)
+                (Dto.CircleConfigure r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Configure(r.Name, r.ShareResults, r.ReviewLessons), ct)
             ),
             ApiMethod.Create(
                 (Dto.CircleGetDefault r, CancellationToken _) =>
@@ -115,7 +115,8 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             circle.Members.Count,
             circle.IsDefault,
             circle.SharesResults,
-            circle.Folders
+            circle.Folders,
+            circle.ReviewSinceMs is not null
         );
     }
 

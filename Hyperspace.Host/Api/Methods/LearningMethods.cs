@@ -172,6 +172,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         {
             Audience = ResolveAudience(request.Audience),
             Folder = request.Folder,
+            Project = ProjectNames.Find(request.Folder),
             IsPreview = request.Preview,
         };
         var reflected = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(command, cancellationToken: cancellationToken);

@@ -1,0 +1,73 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>lessons.*</c> API methods that change a lesson.</summary>
+internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IPeerDirectory directory, ToolHashes tools)
+{
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.LessonsAdd request, CancellationToken ct) => AddAsync(request, ct)),
+            ApiMethod.Create(
+                async (Dto.LessonsRate request, CancellationToken ct) =>
+                {
+                    var lesson = await lessons.ResolveAsync(request.Id, ct);
+                    return await AskForLessonAsync(new LessonCommands.Rate(lesson.TaskType, lesson.Id, request.Rating == "helpful"), ct);
+                }
+            ),
+            ApiMethod.Create(
+                async (Dto.LessonsDelete request, CancellationToken ct) =>
+                {
+                    var lesson = await lessons.ResolveAsync(request.Id, ct);
+                    var retracted = await AskAsync<Retracted>(new LessonCommands.Delete(lesson.TaskType, lesson.Id), ct);
+                    return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
+                }
+            ),
+            ApiMethod.Create(
+                async (Dto.LessonsPublish request, CancellationToken ct) =>
+                {
+                    var lesson = await lessons.ResolveAsync(request.Id, ct);
+                    var audience = CircleMethods.ResolveAudience(directory, request.Audience);
+                    return await AskForLessonAsync(new LessonCommands.Publish(lesson.TaskType, lesson.Id, audience), ct);
+                }
+            ),
+            ApiMethod.Create(
+                async (Dto.LessonsReview request, CancellationToken ct) =>
+                {
+                    var lesson = await lessons.ResolveAsync(request.Id, ct);
+                    var reviewed = await AskAsync<LessonReviewed>(new LessonCommands.Review(lesson.TaskType, lesson.Id, request.Approve), ct);
+                    return new Dto.LessonReview(lesson.Id, request.Approve, directory.GetAudienceName(reviewed.Audience));
+                }
+            ),
+        ];
+
+    private async Task<Dto.Lesson> AddAsync(Dto.LessonsAdd request, CancellationToken cancellationToken)
+    {
+        var old = request.Replaces is null ? null : await lessons.ResolveAsync(request.Replaces, cancellationToken);
+
+        // A correction describes the tools as they are now, so it does not inherit the old hashes.
+        var toolIds = request.Tools is { Count: > 0 } ? request.Tools : old?.Lesson.Tools.Select(tool => tool.Id) ?? [];
+        var add = new LessonCommands.Add(old?.TaskType ?? request.TaskType ?? TaskTypes.Default, request.Text)
+        {
+            Replaces = old?.Id,
+            Tools = [.. toolIds.Select(id => new LessonTool(id, tools.GetCurrent(id)))],
+            Audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience),
+            Folder = request.Folder,
+            Project = old?.Lesson.Project ?? ProjectNames.Find(request.Folder),
+        };
+        return await AskForLessonAsync(add, cancellationToken);
+    }
+
+    private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, CancellationToken cancellationToken) =>
+        lessons.ToApi(new LessonEntry(command.TaskType, await AskAsync<BulletView>(command, cancellationToken)));
+
+    private Task<T> AskAsync<T>(ILessonCommand command, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken);
+}
