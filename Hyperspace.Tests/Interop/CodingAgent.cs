@@ -151,9 +151,29 @@ internal sealed class CodingAgent : IDisposable
             ),
             CodingAgentKind.Gemini => (
                 ["node", Path.Combine(modules, "@google/gemini-cli/bundle/gemini.js")],
-                new() { ["GOOGLE_GEMINI_BASE_URL"] = url, ["GEMINI_API_KEY"] = "scripted" }
+                new()
+                {
+                    ["GOOGLE_GEMINI_BASE_URL"] = url,
+                    ["GEMINI_API_KEY"] = "scripted",
+                    ["GEMINI_MODEL"] = "gemini-2.5-flash",
+                    ["GEMINI_CLI_TRUST_WORKSPACE"] = "true",
+                    ["GEMINI_CLI_NO_RELAUNCH"] = "true",
+                }
             ),
-            _ => ([Path.Combine(modules, "opencode-linux-x64-baseline/bin/opencode")], []),
+            _ => (
+                [Path.Combine(modules, "opencode-linux-x64-baseline/bin/opencode")],
+                new()
+                {
+                    ["OPENCODE_CONFIG_CONTENT"] = $$"""
+                    { "model": "scripted/model", "provider": { "scripted": {
+                      "npm": "@ai-sdk/anthropic", "options": { "baseURL": "{{url}}/v1", "apiKey": "scripted" }, "models": { "model": {} } } } }
+                    """,
+                    ["OPENCODE_DISABLE_DEFAULT_PLUGINS"] = "1",
+                    ["OPENCODE_DISABLE_LSP_DOWNLOAD"] = "1",
+                    // Before opencode loads a plugin, it tries to install a package.
+                    ["npm_config_offline"] = "true",
+                }
+            ),
         };
     }
 

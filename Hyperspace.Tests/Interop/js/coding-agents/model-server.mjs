@@ -67,9 +67,15 @@ function openAiResponses(response, body, { text, calls = [] }) {
   ]);
 }
 
+function geminiContent(response, body, { text, calls = [] }) {
+  const parts = [...(text ? [{ text }] : []), ...calls.map(({ name, input }) => ({ functionCall: { name, args: input } }))];
+  sendEvents(response, [{ candidates: [{ content: { role: "model", parts }, finishReason: "STOP" }] }]);
+}
+
 const apis = [
   [/\/messages$/, anthropicMessages],
   [/\/responses$/, openAiResponses],
+  [/:streamGenerateContent$/, geminiContent],
 ];
 
 const server = createServer(async (request, response) => {
