@@ -15,12 +15,16 @@ internal static class HostFiles
     /// <summary>The name of the file that lists the runs imported from transcripts.</summary>
     public const string ImportedRuns = "imported-runs";
 
+    /// <summary>The name of the Unix domain socket that serves the hooks of coding agents.</summary>
+    public const string HookSocket = "hooks.sock";
+
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
             new DataFile(Configuration, DataFileUses.Backup),
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ImportedRuns, DataFileUses.Backup),
+            new DataFile(HookSocket),
             new DataFile(DataDirectoryLock.FileName),
             new DataFile(PeerLocation.UrlFileName),
             new DataFile(ApiPort.StandbyFileName),

@@ -19,6 +19,7 @@ using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Host.Endpoints.A2a;
 using Hyperspace.Host.Endpoints.AgentProtocol;
 using Hyperspace.Host.Endpoints.Dashboard;
+using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Host.Endpoints.Pay;
 using Hyperspace.Host.Endpoints.Remoting;
@@ -222,6 +223,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             options = options with { Cluster = ClusterMember.GetGatewayEndpoint(shared, Console.Error.WriteLine) };
         }
 
+        var warnings = new List<string>();
+        var hooks = HookEndpoint.Bind(options.DataDirectory, warnings.Add);
         Socket? pay = null;
         WebApplication? app = null;
         PayServer? payServer = null;
@@ -233,7 +236,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 options = options with { Pay = options.Pay with { Listen = (IPEndPoint)pay.LocalEndPoint! } };
             }
 
-            app = Build(options, api, log, token, configureServices);
+            app = Build(options, api, hooks, log, warnings, configureServices);
+            app.UseHookEndpoint();
             app.MapApi(token, options.Database?.Cluster is null ? TimeSpan.Zero : ForwardingLimits.LeaderWaitTimeout);
             app.MapDashboard();
             app.MapMcpEndpoint();
@@ -272,26 +276,33 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             await (payServer?.DisposeAsync() ?? ValueTask.CompletedTask);
             await (app?.DisposeAsync() ?? ValueTask.CompletedTask);
             pay?.Dispose();
+            hooks?.Dispose();
             api.Dispose();
             throw;
         }
     }
 
-    private static WebApplication Build(PeerOptions options, Socket api, LogSettings log, ApiToken token, Action<IServiceCollection>? configureServices)
+    private static WebApplication Build(
+        PeerOptions options,
+        Socket api,
+        Socket? hooks,
+        LogSettings log,
+        List<string> warnings,
+        Action<IServiceCollection>? configureServices
+    )
     {
         // Set the propagator before any component captures the default.
         DistributedContextPropagator.Current = new TraceparentOnlyPropagator();
         var builder = WebServer.CreateBuilder();
         log.AddTo(builder.Logging);
-        var warnings = new List<string>();
         if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, warnings.Add) is { IsEnabled: true } telemetry)
         {
             TelemetryExport.AddTo(builder.Services, telemetry);
         }
 
         builder.Services.AddSingleton<MetricsEndpoint>();
-        builder.WebHost.UseUrls($"http://{api.LocalEndPoint}");
-        builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = _ => api);
+        builder.WebHost.UseUrls([$"http://{api.LocalEndPoint}", .. hooks is null ? [] : (string[])[HookEndpoint.PlaceholderUrl]]);
+        builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint is UnixDomainSocketEndPoint ? hooks! : api);
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
         PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options).AddPeerHealth(options));
@@ -303,6 +314,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());
         builder.Services.AddDashboard();
         builder.Services.AddMcpEndpoint();
+        builder.Services.AddSingleton<HookResponder>();
         builder.Services.AddA2aEndpoint();
         builder.Services.AddAgentProtocol();
         configureServices?.Invoke(builder.Services);
@@ -310,7 +322,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         // Resolving the listener starts it. The listener is registered only if telemetry export is enabled.
         _ = app.Services.GetService<ExportFailureListener>();
-        warnings.Distinct().ToList().ForEach(warning => LogTelemetryWarning(app.Logger, warning));
+        warnings.Distinct().ToList().ForEach(warning => LogStartupWarning(app.Logger, warning));
         return app;
     }
 
@@ -326,7 +338,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private partial void LogStarted(string peer, Uri api, string listen);
 
     [LoggerMessage(EventId = 4004, Level = LogLevel.Warning, Message = "{Warning}")]
-    private static partial void LogTelemetryWarning(ILogger logger, string warning);
+    private static partial void LogStartupWarning(ILogger logger, string warning);
 
     [LoggerMessage(EventId = 4005, Level = LogLevel.Warning, Message = "Leadership lost: another process now runs peer {Peer}. Shutting down")]
     private partial void LogLeadershipLost(string peer);

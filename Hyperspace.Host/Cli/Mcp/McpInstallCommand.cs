@@ -22,11 +22,13 @@ internal static class McpInstallCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         var (budget, pin, yes) = (McpCommand.CreateBudgetOption(), McpCommand.CreatePinOption(), CreateYesOption());
+        var noHooks = new Option<bool>("--no-hooks") { Description = "Omit the hooks and the skill that add lessons to a coding agent's context." };
         return new Command("install", "Add Hyperspace to an MCP client's configuration. Shows the change first, and keeps the settings of an earlier install.")
         {
             name,
             budget,
             pin,
+            noHooks,
             yes,
         }.WithHandler(
             WithFileErrors(
@@ -52,7 +54,7 @@ internal static class McpInstallCommand
                         return 0;
                     }
 
-                    var installer = new ClientInstaller(client, GetPatchDirectory(server));
+                    var installer = new ClientInstaller(client, GetPatchDirectory(server)) { WithHooks = !parsed.GetValue(noHooks) };
                     var changes = installer.PlanInstall(server);
                     if (changes.Changed.Count == 0)
                     {

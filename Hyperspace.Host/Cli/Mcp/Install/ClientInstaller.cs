@@ -5,14 +5,27 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 /// <param name="dataDirectory">The data directory, which stores each <see cref="RestorePatch"/>.</param>
 internal sealed class ClientInstaller(McpClientConfiguration client, string dataDirectory)
 {
+    /// <summary>The features that <see cref="WithHooks"/> controls.</summary>
+    private static readonly IClientFeature[] HookFeatures = [new HookFeature(), new SkillFeature()];
+
     /// <summary>Everything that is installed. Add new features here.</summary>
-    private static readonly IClientFeature[] Features = [new ServerEntryFeature()];
+    private static readonly IClientFeature[] Features = [new ServerEntryFeature(), .. HookFeatures];
+
+    /// <summary>Whether to install the hooks and the skill. If false, installing removes them.</summary>
+    public bool WithHooks { get; init; } = true;
 
     /// <summary>Returns the changes that <see cref="Install"/> would make.</summary>
     public FileChanges PlanInstall(ServerCommand server)
     {
         var changes = new FileChanges();
-        foreach (var feature in Features)
+        IClientFeature[] excluded = WithHooks ? [] : HookFeatures;
+        foreach (var feature in excluded)
+        {
+            feature.Uninstall(client, changes);
+        }
+
+        changes.Notes.AddRange(changes.Changed.Select(change => $"The Hyperspace hooks or skill will be removed from {change.Path}."));
+        foreach (var feature in Features.Except(excluded))
         {
             feature.Install(client, server, changes);
         }

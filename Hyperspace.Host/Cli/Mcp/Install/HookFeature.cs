@@ -1,0 +1,123 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Hooks;
+
+namespace Hyperspace.Host.Cli.Mcp.Install;
+
+/// <summary>The hooks that send a coding agent's prompts and tool results to the peer, which responds with lessons. opencode uses a plugin.</summary>
+internal sealed class HookFeature : IClientFeature
+{
+    /// <inheritdoc/>
+    public void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
+    {
+        if (Locate(client) is not var (file, events))
+        {
+            return;
+        }
+
+        var data = server.DataDirectory ?? Path.GetFullPath(PeerLocation.DefaultDataDirectory);
+        if (!Path.IsPathFullyQualified(data))
+        {
+            changes.Notes.Add($"Hooks will not be installed, because the data directory '{data}' is not an absolute path. Pass --data to install them.");
+            return;
+        }
+
+        var isChanged =
+            client.Name == McpClientConfiguration.OpenCode
+                ? ManagedFile.Write(file, CreatePlugin(data), changes)
+                : SetHooks(changes.Edit(file), events, HookCommand.GetShellCommand(data, client.Name));
+        if (!isChanged)
+        {
+            return;
+        }
+
+        changes.Notes.Add($"Hooks will be written to {file}. They add lessons after a prompt or a failed tool call (skip them with --no-hooks) by running:");
+        changes.Notes.Add($"  {HookCommand.GetShellCommand(data, client.Name)}");
+        if (client.Name == McpClientConfiguration.Codex)
+        {
+            changes.Notes.Add("Codex runs a new or changed hook only after you trust it. Start Codex, enter /hooks and review the two hooks.");
+        }
+
+        var program = HookCommand.GetArguments(data, client.Name)[0];
+        if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, program))))
+        {
+            changes.Notes.Add("curl was not found. The hooks have no effect until you install it.");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Uninstall(McpClientConfiguration client, FileChanges changes)
+    {
+        if (Locate(client) is not var (file, events))
+        {
+            return;
+        }
+
+        if (client.Name == McpClientConfiguration.OpenCode)
+        {
+            ManagedFile.Delete(file, changes);
+            return;
+        }
+
+        var editor = changes.Edit(file);
+        foreach (var (name, _) in events)
+        {
+            editor.RemoveItems(["hooks", name], group => GetHandlers(group) is [_, ..] handlers && handlers.All(IsOurs));
+
+            // The user may have added a hook to the same group.
+            if (editor.Get("hooks", name) is JsonArray groups && groups.Sum(group => GetHandlers(group).RemoveAll(IsOurs)) > 0)
+            {
+                editor.Set(["hooks", name], groups);
+            }
+        }
+    }
+
+    /// <summary>Returns the file that holds a client's hooks and the events to handle, or null if the client has no supported hooks.</summary>
+    private static (string File, (string Name, string? Matcher)[] Events)? Locate(McpClientConfiguration client) =>
+        client.Name switch
+        {
+            // Successes matter only as fixes, so the file tools, whose results are large, are not matched.
+            McpClientConfiguration.Claude => (
+                Path.Combine(client.Folder, "settings.json"),
+                [("UserPromptSubmit", null), ("PostToolUse", "^(Bash|PowerShell|WebFetch|mcp__.*)$"), ("PostToolUseFailure", null)]
+            ),
+            McpClientConfiguration.Codex => (Path.Combine(client.Folder, "hooks.json"), [("UserPromptSubmit", null), ("PostToolUse", null)]),
+            McpClientConfiguration.Gemini => (Path.Combine(client.Folder, "settings.json"), [("BeforeAgent", null), ("AfterTool", null)]),
+            McpClientConfiguration.OpenCode => (Path.Combine(client.Folder, "plugins", "hyperspace.js"), []),
+            _ => null,
+        };
+
+    private static string CreatePlugin(string dataDirectory)
+    {
+        var command = JsonSerializer.Serialize(HookCommand.GetArguments(dataDirectory, McpClientConfiguration.OpenCode), JsonText.Plain);
+        return ManagedFile.ReadTemplate("opencode-plugin.js").Replace("HOOK_COMMAND", command, StringComparison.Ordinal);
+    }
+
+    /// <summary>Adds the hooks, or updates them in place, because Codex stores trust by a hook's position. Returns whether the text changed.</summary>
+    private static bool SetHooks(ConfigurationEditor editor, (string Name, string? Matcher)[] events, string command)
+    {
+        var before = editor.Text;
+        foreach (var (name, matcher) in events)
+        {
+            if (editor.Get("hooks", name) is JsonArray groups && groups.SelectMany(GetHandlers).FirstOrDefault(IsOurs) is { } installed)
+            {
+                installed["command"] = command;
+                editor.Set(["hooks", name], groups);
+                continue;
+            }
+
+            var group = matcher is null ? [] : new JsonObject { ["matcher"] = matcher };
+            group["hooks"] = new JsonArray(new JsonObject { ["type"] = "command", ["command"] = command });
+            editor.AddItem(["hooks", name], group);
+        }
+
+        return editor.Text != before;
+    }
+
+    private static JsonArray GetHandlers(JsonNode? group) => (group as JsonObject)?["hooks"] as JsonArray ?? [];
+
+    private static bool IsOurs(JsonNode? handler) =>
+        (handler as JsonObject)?["command"]?.ToString().Contains(HookCommand.Marker, StringComparison.Ordinal) == true;
+}

@@ -1,0 +1,37 @@
+namespace Hyperspace.Host.Cli.Mcp.Install;
+
+/// <summary>Installs whole files from embedded templates. A marker comment identifies such a file, so that a user's file with the same name is kept.</summary>
+internal static class ManagedFile
+{
+    private const string Marker = "Written by 'hyperspace mcp install'";
+
+    /// <summary>Returns the text of an embedded template.</summary>
+    public static string ReadTemplate(string name)
+    {
+        using var reader = new StreamReader(typeof(ManagedFile).Assembly.GetManifestResourceStream($"mcp-install/{name}")!);
+        return reader.ReadToEnd();
+    }
+
+    /// <summary>Creates or updates a file, unless it belongs to the user. Returns whether the file changes.</summary>
+    public static bool Write(string path, string text, FileChanges changes)
+    {
+        var current = changes.Read(path);
+        if (current?.Contains(Marker, StringComparison.Ordinal) == false)
+        {
+            changes.Notes.Add($"{path} will be kept, because this command did not write it. To replace the file, delete it first.");
+            return false;
+        }
+
+        changes.Write(path, text);
+        return current != text;
+    }
+
+    /// <summary>Deletes a file, unless it belongs to the user.</summary>
+    public static void Delete(string path, FileChanges changes)
+    {
+        if (changes.Read(path)?.Contains(Marker, StringComparison.Ordinal) == true)
+        {
+            changes.Write(path, null);
+        }
+    }
+}

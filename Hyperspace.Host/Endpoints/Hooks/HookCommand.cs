@@ -1,0 +1,43 @@
+using System.Globalization;
+
+namespace Hyperspace.Host.Endpoints.Hooks;
+
+/// <summary>
+/// Builds the command that a coding agent runs as its hook. The command is curl, which Linux, macOS and Windows include, and which starts several times faster
+/// than Node.js or .NET. It passes its standard input to <see cref="HookEndpoint"/> and prints the response.
+/// </summary>
+internal static class HookCommand
+{
+    /// <summary>The start of the URL in every hook command, which distinguishes the command from the user's own hooks.</summary>
+    public const string Marker = "http://hyperspace.localhost/";
+
+    /// <summary>Returns the program and its arguments.</summary>
+    /// <param name="dataDirectory">The peer's data directory.</param>
+    /// <param name="client">The client's name in <c>hyperspace mcp install</c>.</param>
+    public static IReadOnlyList<string> GetArguments(string dataDirectory, string client) =>
+        [
+            OperatingSystem.IsWindows() ? "curl.exe" : "curl",
+            // -q must come first. It skips the user's .curlrc, which could add a proxy or change the output.
+            "-q",
+            "-sf",
+            "-m",
+            HookLimits.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture),
+            "--noproxy",
+            "*",
+            "--unix-socket",
+            HookEndpoint.GetSocketPath(dataDirectory),
+            "--data-binary",
+            "@-",
+            Marker + client,
+        ];
+
+    /// <summary>Returns the command for a POSIX shell or PowerShell. It always exits with code 0, because other codes make clients warn or block.</summary>
+    /// <inheritdoc cref="GetArguments" path="/param"/>
+    public static string GetShellCommand(string dataDirectory, string client) =>
+        $"{string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))}{(OperatingSystem.IsWindows() ? "" : " 2>/dev/null")}; exit 0";
+
+    private static string Quote(string argument) =>
+        argument.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '/' or ':' or '_')
+            ? argument
+            : $"'{argument.Replace("'", OperatingSystem.IsWindows() ? "''" : @"'\''", StringComparison.Ordinal)}'";
+}

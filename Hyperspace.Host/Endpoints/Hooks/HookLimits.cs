@@ -1,0 +1,29 @@
+namespace Hyperspace.Host.Endpoints.Hooks;
+
+/// <summary>Limits of the hooks that add lessons to a coding agent's context.</summary>
+internal static class HookLimits
+{
+    /// <summary>The token budget for the lessons about one prompt or failure.</summary>
+    public const int TokenBudget = 600;
+
+    /// <summary>The maximum number of UTF-8 bytes of a prompt or an error that are searched for.</summary>
+    public const int MaxQueryBytes = 2000;
+
+    /// <summary>The maximum number of agent sessions whose state is held in memory.</summary>
+    public const int MaxSessions = 256;
+
+    /// <summary>The maximum number of shown lessons that a session tracks. The oldest lesson is evicted first.</summary>
+    public const int MaxShownLessons = 512;
+
+    /// <summary>The maximum number of unfixed failures that a session tracks, and also of fixed failures. The oldest failure is evicted first.</summary>
+    public const int MaxFailures = 16;
+
+    /// <summary>The maximum number of bytes at the end of a Codex transcript that are searched for a command's exit code.</summary>
+    public const int MaxTranscriptBytes = 4 * 1024 * 1024;
+
+    /// <summary>The maximum time that a hook waits for the peer.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>The time after which an idle session's state is discarded.</summary>
+    public static readonly TimeSpan IdleRetention = TimeSpan.FromHours(24);
+}

@@ -1,0 +1,110 @@
+using System.Net;
+using System.Runtime.Versioning;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Tests.CommandLine;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Host.Hooks;
+
+/// <summary>Runs the hook's shell command against a real peer, and against peers that are down.</summary>
+[UnsupportedOSPlatform("windows")]
+public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-hook-");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [SkippableFact]
+    public async Task Relevant_lesson_is_added_once_per_session_and_subagent()
+    {
+        const string Lesson = "Don't link C++ with -lzstd first: on \"undefined reference to zstd_compress\", put it after the object files (链接顺序).";
+        const string Prompt = "Fix the undefined reference to zstd_compress";
+        var api = peer.Services.GetRequiredService<IHyperspaceApi>();
+        await api.CallAsync(new LessonsAdd(Lesson));
+        await Eventually.PollAsync(() => api.CallAsync(new LearningRecall(Prompt)), items => items.Count > 0);
+
+        Assert.Equal("", await SubmitAsync("Translate the brochure into French", "first"));
+        var output = JsonNode.Parse(await SubmitAsync(Prompt, "first"))!["hookSpecificOutput"]!;
+        Assert.Equal("UserPromptSubmit", (string?)output["hookEventName"]);
+        Assert.EndsWith(Lesson, (string?)output["additionalContext"], StringComparison.Ordinal);
+        Assert.Equal("", await SubmitAsync(Prompt, "first"));
+        Assert.NotEqual("", await SubmitAsync(Prompt, "first", "subagent"));
+        Assert.NotEqual("", await SubmitAsync(Prompt, "second"));
+    }
+
+    [SkippableFact]
+    public async Task Hooks_are_served_only_to_the_owner_and_their_socket_serves_no_api()
+    {
+        var socket = HookEndpoint.GetSocketPath(peer.DataDirectory);
+        var rpc = $$"""curl -q -s --noproxy '*' --unix-socket {{socket}} -d '{"jsonrpc":"2.0","id":1,"method":"node.info"}' http://localhost/rpc""";
+        Assert.Equal("", await Shell.OutputAsync(rpc, new Dictionary<string, string> { ["PATH"] = PatientCurl.CreatePath(_directory.FullName) }));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(socket));
+
+        using var body = new StringContent("{}");
+        using var response = await peer.Http.PostAsync("claude", body);
+        Assert.Equal(HttpStatusCode.NotFound, response.StatusCode);
+    }
+
+    [SkippableTheory]
+    [InlineData("removed")]
+    [InlineData("starting")]
+    [InlineData("hung")]
+    [InlineData("without curl")]
+    public async Task Hook_succeeds_silently_when_the_peer_is_unavailable(string state)
+    {
+        var data = _directory.CreateSubdirectory("Ann's peer").FullName;
+        using var socket = state is "starting" or "hung" ? HookEndpoint.Bind(data, Assert.Fail) : null;
+        if (state == "hung")
+        {
+            socket!.Listen();
+        }
+
+        var environment = state == "without curl" ? new Dictionary<string, string> { ["PATH"] = data } : [];
+        Assert.Equal(new CliResult(0, "", ""), await Shell.RunAsync($"echo '{{}}' 2>/dev/null | {HookCommand.GetShellCommand(data, "claude")}", environment));
+    }
+
+    [Fact]
+    public void Stale_socket_is_replaced_and_an_unusable_path_only_disables_hooks()
+    {
+        File.WriteAllText(HookEndpoint.GetSocketPath(_directory.FullName), "");
+        HookEndpoint.Bind(_directory.FullName, Assert.Fail)!.Dispose();
+        Assert.Empty(_directory.EnumerateFileSystemInfos());
+
+        var warnings = new List<string>();
+        Assert.Null(HookEndpoint.Bind(_directory.CreateSubdirectory(new string('d', 120)).FullName, warnings.Add));
+        Assert.StartsWith("Hooks for coding agents are disabled", Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    private async Task<string> SubmitAsync(string prompt, string session, string? subagent = null)
+    {
+        // The hook must ignore the user's proxy and curl settings, and must quote the path.
+        await File.WriteAllTextAsync(Path.Combine(_directory.FullName, ".curlrc"), "include\n");
+        var input = new
+        {
+            session_id = session,
+            agent_id = subagent,
+            cwd = _directory.FullName,
+            hook_event_name = "UserPromptSubmit",
+            prompt,
+        };
+        var environment = new Dictionary<string, string>
+        {
+            ["PATH"] = PatientCurl.CreatePath(_directory.FullName),
+            ["HOME"] = _directory.FullName,
+            ["ALL_PROXY"] = "socks5://127.0.0.1:9",
+            ["http_proxy"] = "http://127.0.0.1:9",
+            ["INPUT"] = JsonSerializer.Serialize(input),
+        };
+        var data = Path.Combine(_directory.FullName, "Ann's $peer");
+        if (!Directory.Exists(data))
+        {
+            Directory.CreateSymbolicLink(data, peer.DataDirectory);
+        }
+
+        return await Shell.OutputAsync($"printf %s \"$INPUT\" | {HookCommand.GetShellCommand(data, "claude")}", environment);
+    }
+}

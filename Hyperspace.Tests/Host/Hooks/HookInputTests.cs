@@ -1,0 +1,95 @@
+using System.Text.Json;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Host.Endpoints.Mcp;
+
+namespace Hyperspace.Tests.Host.Hooks;
+
+/// <summary>Verifies how the clients' hook inputs are read. <c>CodingAgentHookTests</c> checks the formats against the real clients.</summary>
+public class HookInputTests
+{
+    private static readonly ToolAttempt Make = new("make", "");
+
+    [Theory]
+    [InlineData("Output: no rule\nExit Code: 2\nProcess Group PGID: 7", "no rule")]
+    [InlineData("Output: (empty)\nExit Code: 1\nProcess Group PGID: 7", "")]
+    [InlineData("Output: old log:\nExit Code: 2\ndone\nProcess Group PGID: 7", null)]
+    public void Gemini_command_fails_only_if_its_result_ends_with_an_exit_code(string content, string? error) =>
+        Assert.Equal<HookEvent>(
+            error is null ? new HookEvent.ToolSucceeded(Make) : new HookEvent.ToolFailed(Make, error),
+            Parse("gemini", "run_shell_command", new { llmContent = $"<untrusted_context>\n{content}\n</untrusted_context>" })
+        );
+
+    [Fact]
+    public void Gemini_tool_error_accepts_no_context() =>
+        Assert.Equal(
+            new HookEvent.ToolFailed(ToolAttempt.FromTool("web_fetch"), "403", AcceptsContext: false),
+            Parse("gemini", "web_fetch", new { error = new { message = "403" } })
+        );
+
+    [Theory]
+    [InlineData("call", 0)]
+    [InlineData("call", 2)]
+    [InlineData("call2", 2)]
+    public void Codex_command_is_classified_by_its_exit_code_in_the_transcript(string id, int exitCode)
+    {
+        var transcript = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}.jsonl");
+        Assert.Null(Parse("codex", "Bash", "no rule", transcript));
+        var entry = new
+        {
+            payload = new
+            {
+                item = new
+                {
+                    id,
+                    aggregated_output = new string('x', 100_000),
+                    exit_code = exitCode,
+                },
+            },
+        };
+        File.WriteAllText(transcript, $"{JsonSerializer.Serialize(entry)}\n{{\"call\":");
+        var parsed = Parse("codex", "Bash", "no rule", transcript);
+        File.Delete(transcript);
+
+        HookEvent expected = exitCode == 0 ? new HookEvent.ToolSucceeded(Make) : new HookEvent.ToolFailed(Make, "no rule");
+        Assert.Equal(id == "call" ? expected : null, parsed);
+    }
+
+    [Theory]
+    [InlineData("claude", "mcp__hyperspace__")]
+    [InlineData("gemini", "mcp_hyperspace_")]
+    [InlineData("opencode", "hyperspace_")]
+    public void Own_tools_count_as_reports_or_shown_lessons_and_never_as_failures(string client, string prefix)
+    {
+        var lesson = new RecalledItem("lesson", "1a2b3c4d5e", "1a2b3c4d", "Retry.", 1, "ada", null, default, null, false, 0, null, null);
+        var failure = new { isError = true, content = new[] { new { text = $"Failed.\n{LessonText.Format(lesson)}" } } };
+
+        Assert.Equal(["1a2b3c4d"], Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "call_tool", failure)).ShortIds.Distinct());
+        Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "report_outcome", failure));
+        Assert.IsType<HookEvent.OutcomeReported>(Parse(client, prefix + "report_outcome", "Recorded."));
+        Assert.IsType<HookEvent.ToolFailed>(Parse(client, "mcp__shop__order", failure));
+    }
+
+    [Theory]
+    [InlineData("[]")]
+    [InlineData("""{"hook_event_name":"UserPromptSubmit","prompt":"No session."}""")]
+    [InlineData("""{"session_id":"s","hook_event_name":"Stop"}""")]
+    [InlineData("""{"session_id":"s","hook_event_name":"PostToolUseFailure","error":"Interrupted.","is_interrupt":true}""")]
+    public void Input_without_a_session_or_a_relevant_event_is_ignored(string json) =>
+        Assert.Null(HookInput.Parse("claude", JsonSerializer.Deserialize<JsonElement>(json)));
+
+    private static HookEvent? Parse(string client, string tool, object response, string? transcript = null)
+    {
+        var input = new
+        {
+            session_id = "s",
+            hook_event_name = client == "gemini" ? "AfterTool" : "PostToolUse",
+            transcript_path = transcript,
+            tool_name = tool,
+            tool_use_id = "call",
+            tool_input = new { command = "make" },
+            tool_response = response,
+        };
+        return HookInput.Parse(client, JsonSerializer.SerializeToElement(input))?.Event;
+    }
+}

@@ -1,0 +1,113 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.Endpoints.Hooks;
+
+namespace Hyperspace.Tests.Host.Hooks;
+
+/// <summary>Verifies that the hooks and the skill are installed and removed without changing the user's own configuration.</summary>
+public sealed class HookInstallTests : IDisposable
+{
+    private const string UserHooks = """
+        {
+          // Mine.
+          "hooks": {
+            "UserPromptSubmit": [{ "hooks": [{ "type": "command", "command": "mine" }] }],
+            "AfterTool": [{ "hooks": [{ "type": "command", "command": "mine" }] } /* Also mine. */]
+          }
+        }
+        """;
+
+    private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("hyperspace-hooks-");
+
+    private string Home => _root.CreateSubdirectory("home").FullName;
+
+    public void Dispose() => _root.Delete(recursive: true);
+
+    [Theory]
+    [InlineData("claude", ".claude/settings.json", 3)]
+    [InlineData("codex", ".codex/hooks.json", 2)]
+    [InlineData("gemini", ".gemini/settings.json", 2)]
+    [InlineData("opencode", ".config/opencode/plugins/hyperspace.js", 1)]
+    public void Install_is_idempotent_follows_the_data_directory_and_is_undone_by_uninstall(string client, string file, int hooks)
+    {
+        var path = client == "opencode" ? Path.Combine(Home, file) : WriteFile(file, UserHooks);
+        var original = ReadAll();
+
+        CreateInstaller(client).Install(GetServer("first"));
+        Assert.Empty(CreateInstaller(client).PlanInstall(GetServer("first")).Changed);
+        var installed = File.ReadAllText(path);
+        Assert.Equal(hooks, installed.Split(HookCommand.Marker + client).Length - 1);
+        Assert.Equal(client != "opencode", installed.Contains("/* Also mine. */", StringComparison.Ordinal));
+        Assert.Single(ReadAll().Keys, name => name.EndsWith(Path.Combine("skills", "hyperspace", "SKILL.md"), StringComparison.Ordinal));
+
+        CreateInstaller(client).Install(GetServer("second"));
+        Assert.Equal(installed.Replace("first", "second", StringComparison.Ordinal), File.ReadAllText(path));
+
+        CreateInstaller(client).Uninstall();
+        Assert.Equal(original, ReadAll());
+    }
+
+    [Theory]
+    [InlineData("claude", ".claude.json")]
+    [InlineData("opencode", "opencode.json")]
+    public void Install_without_hooks_leaves_only_the_server_entry(string client, string file)
+    {
+        CreateInstaller(client).Install(GetServer("data"));
+
+        Assert.Equal(2, CreateInstaller(client, withHooks: false).PlanInstall(GetServer("data")).Notes.Count);
+        CreateInstaller(client, withHooks: false).Install(GetServer("data"));
+        Assert.Equal(file, Path.GetFileName(Assert.Single(ReadAll().Keys)));
+    }
+
+    [Fact]
+    public void Uninstall_keeps_a_hook_that_the_user_added_to_the_same_group()
+    {
+        CreateInstaller("codex").Install(GetServer("data"));
+        var path = Path.Combine(Home, ".codex", "hooks.json");
+        var settings = JsonNode.Parse(File.ReadAllText(path))!;
+        settings["hooks"]!["PostToolUse"]![0]!["hooks"]!.AsArray().Add(new JsonObject { ["command"] = "mine" });
+        File.WriteAllText(path, settings.ToJsonString());
+
+        CreateInstaller("codex").Uninstall();
+
+        Assert.Equal("""{"hooks":{"PostToolUse":[{"hooks":[{"command":"mine"}]}]}}""", JsonNode.Parse(File.ReadAllText(path))!.ToJsonString());
+    }
+
+    [Fact]
+    public void Users_skill_and_plugin_with_the_same_name_are_kept()
+    {
+        string[] paths = [WriteFile(".config/opencode/skills/hyperspace/SKILL.md", "Mine."), WriteFile(".config/opencode/plugins/hyperspace.js", "Mine.")];
+
+        CreateInstaller("opencode").Install(GetServer("data"));
+        CreateInstaller("opencode").Uninstall();
+
+        Assert.Equal(["Mine.", "Mine."], paths.Select(File.ReadAllText));
+    }
+
+    [Fact]
+    public void Codex_install_asks_the_user_to_trust_the_hooks_and_does_not_trust_them_itself()
+    {
+        var changes = CreateInstaller("codex").PlanInstall(GetServer("data"));
+
+        Assert.Contains(changes.Notes, note => note.Contains("enter /hooks", StringComparison.Ordinal));
+        Assert.DoesNotContain(changes.Changed, change => change.After!.Contains("trusted", StringComparison.Ordinal));
+    }
+
+    private ClientInstaller CreateInstaller(string client, bool withHooks = true) =>
+        new(McpClientConfiguration.Locate(Home, _ => null).Single(known => known.Name == client), Path.Combine(_root.FullName, "patches"))
+        {
+            WithHooks = withHooks,
+        };
+
+    private ServerCommand GetServer(string data) => new ServerCommand(["hyperspace"], []).WithDataDirectory(Path.Combine(_root.FullName, data));
+
+    private string WriteFile(string name, string text)
+    {
+        var path = Path.Combine(Home, name);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        File.WriteAllText(path, text);
+        return path;
+    }
+
+    private Dictionary<string, string> ReadAll() => Directory.GetFiles(Home, "*", SearchOption.AllDirectories).ToDictionary(path => path, File.ReadAllText);
+}
