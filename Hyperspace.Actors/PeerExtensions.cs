@@ -51,6 +51,7 @@ public static class PeerExtensions
         services.AddSingleton<PublicTools>();
         services.AddSingleton<ToolHashes>();
         services.AddSingleton<Learning.Catalog.LessonCatalog>();
+        services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
         {
             services.AddSingleton(_ => new TextEmbedder(model));

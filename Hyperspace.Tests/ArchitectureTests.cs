@@ -40,6 +40,7 @@ public partial class ArchitectureTests
         "Identity",
         "Access",
         "Cluster",
+        "Search",
     ];
 
     // Primitives exchange the records of Contracts. A direct dependency is for shared code, and must be listed here.

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Memory;
 
@@ -11,12 +12,15 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="words">Splits notes into search terms.</param>
 /// <param name="directory">The directory that decides which notes are visible.</param>
 /// <param name="maxBytes">The maximum total size of the records. The records that arrived first are evicted first.</param>
-internal sealed class CircleNotes(NoteTokenizer words, IPeerDirectory directory, long maxBytes = MemoryLimits.MaxCircleBytes)
+internal sealed class CircleNotes(SearchTokenizer words, IPeerDirectory directory, long maxBytes = MemoryLimits.MaxCircleBytes)
 {
     private readonly MemorySet _set = new(words, item => item.Item.Open, new MemoryIndex());
     private readonly Dictionary<string, ItemRecord> _notes = new(StringComparer.Ordinal);
     private readonly Queue<(string Id, int Bytes)> _arrivals = new();
     private long _bytes;
+
+    /// <summary>The visible notes, in no particular order.</summary>
+    public IEnumerable<NoteInfo> Notes => _set.Notes.Where(IsVisible);
 
     /// <summary>Adds a record. A record that is already present is ignored.</summary>
     public void Add(MemoryRecord record)

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -36,7 +37,7 @@ internal sealed class LocalNotes
     /// <param name="encryption">Encrypts and decrypts the private notes.</param>
     /// <param name="words">Splits notes into search terms.</param>
     /// <param name="stored">The previously stored records.</param>
-    public LocalNotes(PeerIdentity identity, HybridClock clock, NoteEncryption encryption, NoteTokenizer words, IReadOnlyList<SignedEnvelope> stored)
+    public LocalNotes(PeerIdentity identity, HybridClock clock, NoteEncryption encryption, SearchTokenizer words, IReadOnlyList<SignedEnvelope> stored)
     {
         (_identity, _clock, _encryption, _localPeerId) = (identity, clock, encryption, identity.PeerId.ToString());
         _private = new MemorySet(words, item => encryption.Decrypt(item.Scope, item.Item.Sealed.Span), new MemoryIndex());
@@ -56,7 +57,8 @@ internal sealed class LocalNotes
     /// <summary>The vnodes (partitions of the distributed memory) that contain this peer's records.</summary>
     public IReadOnlyCollection<int> Vnodes => _vnodes.Keys;
 
-    private IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
+    /// <summary>The readable notes, in no particular order.</summary>
+    public IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
 
     /// <summary>Returns the route of each of this peer's records in a partition (vnode), by record id. Circle records are in no partition.</summary>
     public IReadOnlyDictionary<string, RecordRoute> GetRoutes(int vnode) => _vnodes.GetValueOrDefault(vnode) ?? [];
@@ -119,6 +121,7 @@ internal sealed class LocalNotes
             SessionId = command.SessionId,
             Text = text,
             Tags = { command.Tags ?? [] },
+            Project = command.Project ?? "",
         };
         var session = new SessionId(command.SessionId);
         var (set, scope) = audience.IsPrivate

@@ -18,6 +18,7 @@ internal sealed partial class MemoryActor
     private void RegisterQueryHandlers()
     {
         Receive<MemoryCommands.Recall>(OnRecall);
+        Receive<MemoryCommands.FindCandidates>(OnFindCandidates);
         Receive<RecallFailed>(OnRecallFailed);
         Receive<MemoryCommands.List>(list =>
         {
@@ -92,12 +93,38 @@ internal sealed partial class MemoryActor
         }
     }
 
+    private void OnFindCandidates(MemoryCommands.FindCandidates find)
+    {
+        var (now, count) = (_services.Time.GetUtcNow(), 0L);
+        var (scores, frequencies) = (new Dictionary<string, double>(StringComparer.Ordinal), new Dictionary<uint, long>());
+        foreach (var terms in find.Windows)
+        {
+            var own = _notes.Search(terms, NoteFilter.All, now, find.Limit);
+            var merged = RecallResult.Merge([own.Private, own.Shared, _circleNotes.Search(terms, NoteFilter.All, now, find.Limit)], terms.Length);
+            count = merged.Items.Count;
+            foreach (var (term, frequency) in terms.Zip(merged.Items.DocumentFrequencies))
+            {
+                frequencies[term] = frequency;
+            }
+
+            foreach (var (candidate, score) in merged.Rank(find.Limit))
+            {
+                scores[candidate.Id] = Math.Max(score, scores.GetValueOrDefault(candidate.Id));
+            }
+        }
+
+        var notes = scores.OrderByDescending(note => note.Value).Take(find.Limit).Select(note => ReadLocal(note.Key) ?? ReadCircleNote(note.Key));
+        Sender.Tell(
+            new NoteCandidates(NoteOrder.PutReplacementsFirst([.. notes.OfType<MemoryNote>()], id => ReadMatching(id, NoteFilter.All)), count, frequencies)
+        );
+    }
+
     private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)
     {
-        var notes = LoadRankedNotes(result, query.CandidateCount);
+        var notes = NoteOrder.PutReplacementsFirst(LoadRankedNotes(result, query.CandidateCount), id => ReadMatching(id, query.Filter));
         if (query.Reranker is not { } reranker)
         {
-            Sender.Tell(new MemoriesFound(notes));
+            Sender.Tell(new MemoriesFound([.. notes.Take(query.Limit)]));
             return;
         }
 
@@ -120,7 +147,7 @@ internal sealed partial class MemoryActor
 
         reranker
             .RerankAsync(NoteSimilarity.RemoveCommonNames(query.Query, _services.Tokenizer, query.Terms, result.Items), notes)
-            .PipeTo(Sender, _self, success: ordered => new MemoriesFound([.. ordered.Take(query.Limit)]));
+            .PipeTo(Sender, _self, success: ordered => new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, _ => null).Take(query.Limit)]));
     }
 
     private List<MemoryNote> LoadRankedNotes(NetworkRecall.Result result, int limit)
@@ -137,14 +164,42 @@ internal sealed partial class MemoryActor
             }
         }
 
-        return notes;
+        return [.. notes.OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
+    }
+
+    /// <summary>Reads an own or circle note by its API id. Returns null if there is no such note or if it does not match the filter.</summary>
+    private MemoryNote? ReadMatching(string noteId, NoteFilter filter) =>
+        NoteId.Parse(noteId) is var (_, id)
+        && (_notes.Find(id)?.Note ?? (_circleNotes.Find(id) is var (item, _) ? NoteInfo.From(item, item.Item.Open) : null)) is { } note
+        && note.Matches(filter, (ulong)_services.Time.GetUtcNow().ToUnixTimeMilliseconds())
+            ? ReadLocal(id) ?? ReadCircleNote(id)
+            : null;
+
+    /// <summary>Expands the shortened id of an own or circle note, and leaves any other value unchanged. Returns a refusal if several notes match.</summary>
+    private Refusal? ExpandId(string? id, out string? expanded)
+    {
+        var matches = id is not null && NoteId.IsPrefix(id) ? _notes.Notes.Concat(_circleNotes.Notes).Where(note => NoteId.HasPrefix(note, id)).ToList() : [];
+        expanded = matches is [var only] ? GetNoteId(only) : id;
+        return matches.Count > 1
+            ? new Refusal(ErrorCodes.InvalidParams, $"The id '{id}' matches {matches.Count} notes. Pass the full id, as returned by memory.recall.")
+            : null;
     }
 
     private void OnGet(MemoryCommands.Get get)
     {
-        if (NoteId.Parse(get.Id) is not var (vnode, id))
+        if (ExpandId(get.Id, out var expanded) is { } ambiguous)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a note id returned by memory.store, memory.recall or memory.list."));
+            Sender.Tell(ambiguous);
+            return;
+        }
+
+        if (NoteId.Parse(expanded!) is not var (vnode, id))
+        {
+            Sender.Tell(
+                NoteId.IsPrefix(get.Id)
+                    ? new Refusal(ErrorCodes.NotFound, $"No own or circle note has an id that starts with '{get.Id}'. Pass the full id of a public note.")
+                    : new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a note id returned by memory.store, memory.recall or memory.list.")
+            );
             return;
         }
 
@@ -234,6 +289,7 @@ internal sealed partial class MemoryActor
         {
             AudienceName = _services.Directory.GetAudienceName(item.Audience),
             AuthorName = _services.Directory.GetDisplayName(item.Scope.Author),
+            Project = content.Project.Length > 0 ? Clean(content.Project) : null,
             IsTrusted = isTrusted,
         };
     }

@@ -80,7 +80,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private void Ready()
     {
         Receive<MemoryCommands.Store>(store =>
-            PersistAndReply(_notes.Decide(store, _services.Time.GetUtcNow()), (records, _, result) =>
+            PersistAndReply(Decide(store), (records, _, result) =>
                 new MemoryStored(
                     NoteId.Format(records[0].Scope.Vnode, records[0].Id),
                     1 + result!.ReplicaCount,
@@ -91,11 +91,11 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         );
         Receive<MemoryCommands.Preview>(preview =>
         {
-            var decision = _notes.Decide(preview.Note, _services.Time.GetUtcNow());
+            var decision = Decide(preview.Note);
             Sender.Tell((object?)decision.Refusal ?? new MemoryPreview(((ItemRecord)decision.Records[0]).Item.Open?.Text ?? preview.Note.Content));
         });
         Receive<CircleRecordsReceived>(OnCircleRecords);
-        Receive<MemoryCommands.Forget>(forget => PersistAndReply(_notes.Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
+        Receive<MemoryCommands.Forget>(forget => PersistAndReply(Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
         Receive<MemoryCommands.Restore>(OnRestore);
@@ -104,6 +104,12 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         RegisterRepairHandlers();
         Receive<WriteFailed>(failed => Restart(failed, "Failed to write the memory database file; reloading it."));
     }
+
+    private MemoryDecision Decide(MemoryCommands.Store store) =>
+        ExpandId(store.Replaces, out var id) is { } refusal ? new([], refusal) : _notes.Decide(store with { Replaces = id }, _services.Time.GetUtcNow());
+
+    private MemoryDecision Decide(MemoryCommands.Forget forget) =>
+        ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _notes.Decide(forget with { Id = id });
 
     private LocalNotes ReadNotes() => new(_services.Identity, _services.Clock, _services.Encryption, _services.Tokenizer, _services.Store.Load(null));
 

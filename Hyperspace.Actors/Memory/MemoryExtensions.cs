@@ -9,11 +9,11 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -50,7 +50,7 @@ public static class MemoryExtensions
                     store,
                     new LocalReplicas(store, resolver.GetService<TimeProvider>()),
                     secret,
-                    new NoteTokenizer(stemmer),
+                    new SearchTokenizer(stemmer),
                     resolver.GetService<TextEmbedder>() is { UnavailableReason.Length: 0 } embedder ? embedder : null,
                     rpc,
                     network,

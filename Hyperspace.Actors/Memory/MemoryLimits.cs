@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Search;
+
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>The limits of the distributed memory. The record limits are part of the protocol, and every peer rejects records that exceed them.</summary>
@@ -45,7 +47,7 @@ internal static class MemoryLimits
     public const int MaxRecordsPerPut = 256;
 
     /// <summary>The maximum number of query terms. Further terms are ignored.</summary>
-    public const int MaxTerms = 64;
+    public const int MaxTerms = SearchTokenizer.MaxTerms;
 
     /// <summary>The number of leading bits of a term's hash that a stranger receives. About a hundred common words share each prefix.</summary>
     public const int PrefixBits = 10;

@@ -4,11 +4,11 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
@@ -44,7 +44,7 @@ internal sealed record MemoryServices(
     INoteStore Store,
     LocalReplicas LocalReplicas,
     NoteEncryption Encryption,
-    NoteTokenizer Tokenizer,
+    SearchTokenizer Tokenizer,
     TextEmbedder? Embedder,
     IRpc Rpc,
     ISwitch Network,

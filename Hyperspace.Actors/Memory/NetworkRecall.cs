@@ -2,6 +2,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -32,7 +33,7 @@ internal static partial class LocomoPart
     {
         var (network, single, questions, late) = (new double[Cutoffs.Length], new double[Cutoffs.Length], 0, 0);
         using var stemmer = new Stemmer();
-        var words = new NoteTokenizer(stemmer);
+        var words = new SearchTokenizer(stemmer);
         foreach (var file in data.GetFiles("*.json", SearchOption.AllDirectories).OrderBy(file => file.Name, StringComparer.Ordinal))
         {
             var conversation = Conversation.Read(StrictJson.ParseNode(await File.ReadAllTextAsync(file.FullName, cancellationToken))!);

@@ -16,13 +16,15 @@ public static class MemoryCommands
     /// <param name="Tags">Tags to filter by in searches.</param>
     /// <param name="ExpiresAt">The time at which the note is deleted, or null if it does not expire.</param>
     /// <param name="Replaces">The ID of an older note of this peer that this note supersedes.</param>
+    /// <param name="Project">The name of the repository that the note is about, or null if it is unknown.</param>
     public sealed record Store(
         string SessionId,
         string Content,
         Audience? Audience = null,
         IReadOnlyList<string>? Tags = null,
         DateTimeOffset? ExpiresAt = null,
-        string? Replaces = null
+        string? Replaces = null,
+        string? Project = null
     );
 
     /// <summary>Validates a note like <see cref="Store"/>, but stores nothing. Replies with <see cref="MemoryPreview"/>.</summary>
@@ -45,6 +47,11 @@ public static class MemoryCommands
         DateTimeOffset? Until = null,
         int Limit = 10
     );
+
+    /// <summary>Finds the own and circle notes that may match a query, for ranking by the caller. Replies with <see cref="NoteCandidates"/>.</summary>
+    /// <param name="Windows">The distinct search terms of each section of the query.</param>
+    /// <param name="Limit">The maximum number of notes, not counting the notes that replace them.</param>
+    public sealed record FindCandidates(IReadOnlyList<uint[]> Windows, int Limit);
 
     /// <summary>Gets a note by ID. Replies with <see cref="MemoryNote"/>.</summary>
     public sealed record Get(string Id);
@@ -145,12 +152,25 @@ public sealed record MemoryNote(
     /// <summary>The author's display name, or null if the author is not a circle member.</summary>
     public string? AuthorName { get; init; }
 
+    /// <summary>The name of the repository that the note is about, or null if it is unknown.</summary>
+    public string? Project { get; init; }
+
     /// <summary>Whether the note comes from this peer, one of its circles or a trusted peer.</summary>
     public bool IsTrusted { get; init; }
 }
 
 /// <summary>The notes returned by a search (best first) or by a listing (newest first).</summary>
 public sealed record MemoriesFound(IReadOnlyList<MemoryNote> Notes);
+
+/// <summary>The notes that may match a query, with statistics over all searched notes.</summary>
+/// <param name="Notes">The notes. A note that replaces another note precedes it.</param>
+/// <param name="Count">The number of searched notes.</param>
+/// <param name="DocumentFrequencies">For each query term, the number of notes that contain it or are adjacent to such a note.</param>
+public sealed record NoteCandidates(IReadOnlyList<MemoryNote> Notes, long Count, IReadOnlyDictionary<uint, long> DocumentFrequencies)
+{
+    /// <summary>The result for a peer without notes.</summary>
+    public static NoteCandidates None { get; } = new([], 0, new Dictionary<uint, long>());
+}
 
 /// <summary>Confirms that notes were deleted.</summary>
 /// <param name="Count">The number of notes deleted.</param>

@@ -2,6 +2,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.Time.Testing;
 
@@ -13,7 +14,7 @@ internal static class MemoryPeer
     public static readonly DateTimeOffset Now = new(2026, 12, 1, 12, 0, 0, TimeSpan.Zero);
 
     /// <summary>The tokenizer. All tests share one instance, because stemming is deterministic.</summary>
-    public static NoteTokenizer Words { get; } = new(new Stemmer());
+    public static SearchTokenizer Words { get; } = new(new Stemmer());
 
     /// <summary>Creates a peer's collection of local notes.</summary>
     /// <param name="stored">The envelopes that are already stored.</param>

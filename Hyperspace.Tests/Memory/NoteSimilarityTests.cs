@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Tests.Embedding;

@@ -12,4 +12,7 @@ public static class TokenCounter
 
     /// <summary>Returns the number of tokens in a string.</summary>
     public static int Count(string text) => Vocabulary.Value.CountTokens(text);
+
+    /// <summary>Returns the position of a string in the vocabulary, which lists frequent strings first, or null if the string is not a single token.</summary>
+    internal static int? GetRank(string text) => Vocabulary.Value.EncodeToIds(text) is [var id] ? id : null;
 }

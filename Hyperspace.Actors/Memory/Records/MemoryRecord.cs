@@ -114,6 +114,7 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         content.Padding.IsEmpty
         && content.Text.Length is > 0 and <= MemoryLimits.MaxContentLength
         && content.SessionId.Length <= MemoryLimits.MaxNameLength
+        && content.Project.Length <= MemoryLimits.MaxNameLength
         && content.Tags.Count <= MemoryLimits.MaxTags
         && content.Tags.All(tag => tag.Length <= MemoryLimits.MaxNameLength);
 

@@ -39,11 +39,21 @@ internal readonly record struct MemoryScope(string Author, string Key)
 /// </summary>
 internal static class NoteId
 {
+    /// <summary>The minimum length of a prefix that can stand for the id of a local note.</summary>
+    public const int ShortLength = 8;
+
     private const int VnodeDigits = 3;
     private const int Length = VnodeDigits + 64;
 
     /// <summary>Builds a note id from a partition number and an envelope id.</summary>
     public static string Format(int vnode, string envelopeId) => vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
+
+    /// <summary>Returns whether a string has the form of a shortened note id.</summary>
+    public static bool IsPrefix(string id) => id.Length is >= ShortLength and < Length && id.All(char.IsAsciiHexDigitLower);
+
+    /// <summary>Returns whether a note's id starts with a prefix for which <see cref="IsPrefix"/> is true.</summary>
+    public static bool HasPrefix(NoteInfo note, string prefix) =>
+        note.Id.AsSpan().StartsWith(prefix.AsSpan(VnodeDigits)) && Format(note.Scope.Vnode, note.Id).StartsWith(prefix, StringComparison.Ordinal);
 
     /// <summary>Splits a note id into the note's storage partition (vnode) and the id of its signed envelope. Returns null if the note id is invalid.</summary>
     public static (int Vnode, string EnvelopeId)? Parse(string id) =>

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
@@ -26,7 +27,7 @@ internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Re
 /// <param name="words">Splits notes into search terms.</param>
 /// <param name="read">Returns a note's content, or null if the note is encrypted for another peer.</param>
 /// <param name="index">The full-text index, which may be shared with other sets.</param>
-internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryContent?> read, MemoryIndex index)
+internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryContent?> read, MemoryIndex index)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, StoredRecord> _records = new(StringComparer.Ordinal);

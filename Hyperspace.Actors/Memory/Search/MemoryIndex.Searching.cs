@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Memory.Search;
 
@@ -22,8 +23,12 @@ internal sealed partial class MemoryIndex
     // The maximum buffer capacity for posting counts that is retained between queries.
     private const int MaxRetainedCapacity = 1 << 18;
 
-    private static readonly Comparer<(float Score, string Id)> RankComparer = Comparer<(float Score, string Id)>.Create(
-        (a, b) => a.Score != b.Score ? a.Score.CompareTo(b.Score) : string.CompareOrdinal(b.Id, a.Id)
+    // Among equal scores, the newer note wins.
+    private static readonly Comparer<(float Score, NoteInfo Note)> RankComparer = Comparer<(float Score, NoteInfo Note)>.Create(
+        (a, b) =>
+            (a.Score, a.Note.WallMs, a.Note.Seq).CompareTo((b.Score, b.Note.WallMs, b.Note.Seq)) is not 0 and var order
+                ? order
+                : string.CompareOrdinal(b.Note.Id, a.Note.Id)
     );
 
     private readonly Bm25Accumulator _noteScores = new();
@@ -189,7 +194,7 @@ internal sealed partial class MemoryIndex
     /// <summary>Returns the top notes, best first, scored with the term statistics of this index only.</summary>
     private List<int> SelectTopNotes(Func<NoteInfo, bool> filter, int limit)
     {
-        var best = new PriorityQueue<int, (float Score, string Id)>(Math.Min(limit, 2 * MemoryLimits.MaxResults) + 1, RankComparer);
+        var best = new PriorityQueue<int, (float Score, NoteInfo Note)>(Math.Min(limit, 2 * MemoryLimits.MaxResults) + 1, RankComparer);
         var (bestNote, bestScope, minScore, minNoteScore) = (_noteScores.MaxScore, _scopeScores.MaxScore, 0f, 0f);
         var entries = CollectionsMarshal.AsSpan(_entries);
         foreach (var number in _noteScores.Found)
@@ -207,7 +212,7 @@ internal sealed partial class MemoryIndex
                 continue;
             }
 
-            best.Enqueue(number, (score, _notes[number]!.Id));
+            best.Enqueue(number, (score, _notes[number]!));
             if (best.Count > limit)
             {
                 best.Dequeue();

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Memory.Search;
 

@@ -1,6 +1,7 @@
 using System.Numerics.Tensors;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory.Search;
@@ -38,7 +39,7 @@ internal static partial class NoteSimilarity
     /// <param name="words">Splits the query into terms.</param>
     /// <param name="terms">The query's terms.</param>
     /// <param name="items">The number of notes that contain each term.</param>
-    public static string RemoveCommonNames(string query, NoteTokenizer words, IReadOnlyList<uint> terms, DocumentCounts items)
+    public static string RemoveCommonNames(string query, SearchTokenizer words, IReadOnlyList<uint> terms, DocumentCounts items)
     {
         var frequent = terms.Where((_, i) => items.DocumentFrequencies[i] > CommonNameThreshold * items.Count).ToHashSet();
         var rest = Capitalized().Replace(query, word => words.GetQueryTerms(word.Value) is [var term] && frequent.Contains(term) ? "" : word.Value);
@@ -79,7 +80,7 @@ internal static partial class NoteSimilarity
 
         double GetSemanticScore(MemoryNote note, double own) => (NoteWeight * own) + (SessionWeight * sessions[(note.Author, note.SessionId)]);
 
-        static double GetWeight(MemoryNote note) => NoteTokenizer.IsQuestion(note.Content) ? RecallResult.QuestionWeight : 1;
+        static double GetWeight(MemoryNote note) => SearchTokenizer.IsQuestion(note.Content) ? RecallResult.QuestionWeight : 1;
     }
 
     [GeneratedRegex(@"(?<=[.!?…])\s+|(?<=[。！？])|\n+")]

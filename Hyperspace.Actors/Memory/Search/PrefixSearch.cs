@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Search;
@@ -31,7 +32,7 @@ internal static class PrefixSearch
         };
 
     /// <summary>Runs the real request on the notes that a stranger returned. The signatures of the notes are not verified yet.</summary>
-    public static MemoryRecallReply Search(MemoryRecallRequest request, MemoryRecallReply received, NoteTokenizer tokenizer, DateTimeOffset now)
+    public static MemoryRecallReply Search(MemoryRecallRequest request, MemoryRecallReply received, SearchTokenizer tokenizer, DateTimeOffset now)
     {
         var (filter, nowMs) = (new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs), (ulong)now.ToUnixTimeMilliseconds());
         var (index, notes, bytes) = (new MemoryIndex(), new Dictionary<string, (SignedEnvelope Envelope, string ReplacedBy)>(StringComparer.Ordinal), 0);

@@ -43,6 +43,7 @@ internal static class ApiMethods
                 services.GetRequiredService<IPeerDirectory>(),
                 services.GetRequiredService<ToolHashes>()
             ).All(),
+            .. ActivatorUtilities.CreateInstance<RecallMethods>(services, LessonResults.Create(services)).All(),
             .. MatrixMethods.All(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<PeerOptions>().Share),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),

@@ -66,8 +66,8 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
 
     /// <summary>Resolves the <c>audience</c> parameter of a request. A null name selects the default audience.</summary>
     /// <exception cref="JsonRpcException">The name is not <c>private</c>, <c>public</c> or one of this peer's circles.</exception>
-    public static Audience ResolveAudience(IPeerDirectory directory, string? name) =>
-        directory.ResolveAudience(name) is var audience && audience.IsRefused ? throw JsonRpcException.FromRefusal(audience.Refusal) : audience.Value;
+    public static Audience ResolveAudience(IPeerDirectory directory, string? name, string? folder = null) =>
+        directory.ResolveAudience(name, folder) is var audience && audience.IsRefused ? throw JsonRpcException.FromRefusal(audience.Refusal) : audience.Value;
 
     private Task<T> AskAsync<T>(object command, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Circles, T>(command, Timeout, cancellationToken);

@@ -106,14 +106,16 @@ internal static class MemoryMethods
 
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
     {
-        var audience = request.Shared || request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience) : Audience.Private;
+        var audience =
+            request.Shared || request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience, request.Folder) : Audience.Private;
         var (name, notice) = (directory.GetAudienceName(audience), request.Shared && request.Audience is null && audience.IsPrivate ? NoCircleNotice : null);
         var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
-        var command = new MemoryCommands.Store(request.SessionId ?? "", content, audience, request.Tags, request.ExpiresAt, request.Replaces);
+        var project = audience.IsPublic ? null : ProjectNames.Find(request.Folder);
+        var command = new MemoryCommands.Store(request.SessionId ?? "", content, audience, request.Tags, request.ExpiresAt, request.Replaces, project);
         if (request.Preview)
         {
             var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command), Timeout, ct);
-            var preview = new Dto.NotePreview(note.Content, request.SessionId, request.Tags ?? [], DescribeRecipients(directory, audience));
+            var preview = new Dto.NotePreview(note.Content, request.SessionId, request.Tags ?? [], DescribeRecipients(directory, audience), project);
             return new Dto.StoredMemory("", 0, 0, name, Notice: notice, Preview: preview);
         }
 

@@ -31,6 +31,7 @@ internal static class LogAreas
         ("Hyperspace.Actors.Guard", "learning"),
         ("Hyperspace.Actors.Models.Embedding", "learning"),
         ("Hyperspace.Actors.Memory", "memory"),
+        ("Hyperspace.Actors.Search", "memory"),
         ("Hyperspace.Actors.Tasks", "tasks"),
         ("Hyperspace.Host.Process.PeerProcess", Peer),
         ("Hyperspace.Host.Common.Telemetry", Peer),

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Memory.Search;
+namespace Hyperspace.Actors.Search;
 
 /// <summary>Stems words with the <c>porter</c> and <c>unicode61</c> tokenizers of SQLite's full-text search (FTS5). This type is thread-safe.</summary>
 internal sealed class Stemmer : IDisposable

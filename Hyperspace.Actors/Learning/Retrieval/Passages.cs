@@ -1,0 +1,36 @@
+using System.Buffers;
+
+namespace Hyperspace.Actors.Learning.Retrieval;
+
+/// <summary>Divides a long text into overlapping passages.</summary>
+internal static class Passages
+{
+    private const int MaxLength = RecallLimits.MaxPassageLength;
+
+    private static readonly SearchValues<char> SentenceEnds = SearchValues.Create("\n。！？");
+
+    /// <summary>Returns at least one passage. Passages end at sentences where possible, and an ellipsis marks omitted text.</summary>
+    public static List<string> Split(string text)
+    {
+        var passages = new List<string>();
+        for (var start = 0; ; start = FindBreak(text, start, MaxLength / 2))
+        {
+            var end = text.Length - start <= MaxLength ? text.Length : FindBreak(text, start, MaxLength);
+            passages.Add($"{(start > 0 ? "… " : "")}{text.AsSpan(start..end).Trim()}{(end < text.Length ? " …" : "")}");
+            if (end == text.Length)
+            {
+                return passages;
+            }
+        }
+    }
+
+    // Searches only the second half of the range, so that every step makes progress.
+    private static int FindBreak(string text, int start, int length)
+    {
+        var from = start + (length / 2);
+        var range = text.AsSpan(from, length / 2);
+        var at = Math.Max(range.LastIndexOfAny(SentenceEnds), range.LastIndexOf(". "));
+        at = at < 0 ? range.LastIndexOf(' ') : at;
+        return at >= 0 ? from + at + 1 : start + length - (char.IsHighSurrogate(range[^1]) ? 1 : 0);
+    }
+}

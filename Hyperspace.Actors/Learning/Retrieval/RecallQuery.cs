@@ -1,0 +1,46 @@
+using Hyperspace.Actors.Search;
+
+namespace Hyperspace.Actors.Learning.Retrieval;
+
+/// <summary>
+/// A tokenized query. A long query, such as a build log, is divided into overlapping windows. An item must match within one window, so words that are scattered
+/// over the log do not add up to a match.
+/// </summary>
+public sealed class RecallQuery
+{
+    private const int WindowLength = SearchTokenizer.MaxTerms;
+
+    internal RecallQuery(string text, SearchTokenizer tokenizer)
+    {
+        var tokens = tokenizer.Tokenize(string.Join('\n', text.Split('\n').Distinct(StringComparer.Ordinal)));
+        var windows = new List<SearchToken[]>();
+        for (var (start, end) = (0, 0); end < tokens.Count; start += WindowLength / 2)
+        {
+            end = Math.Min(tokens.Count, start + WindowLength);
+            windows.Add([.. tokens[Math.Max(0, end - WindowLength)..end]]);
+        }
+
+        Windows = windows;
+        Terms = [.. windows.Select(window => window.Select(token => token.Term).Distinct().ToArray())];
+    }
+
+    /// <summary>The distinct terms of each window.</summary>
+    public IReadOnlyList<uint[]> Terms { get; }
+
+    internal IReadOnlyList<SearchToken[]> Windows { get; }
+}
+
+/// <summary>The preferences of a search.</summary>
+/// <param name="TaskType">The normalized tag whose items are preferred, or null if there is none.</param>
+/// <param name="Project">The agent's repository, or null if it is unknown.</param>
+public sealed record RecallOptions(string? TaskType = null, string? Project = null)
+{
+    /// <summary>The tools whose lessons are returned even if they do not match.</summary>
+    public IReadOnlyList<string> Tools { get; init; } = [];
+
+    /// <summary>Whether to return lessons.</summary>
+    public bool IncludesLessons { get; init; } = true;
+
+    /// <summary>Whether to return runs.</summary>
+    public bool IncludesRuns { get; init; } = true;
+}

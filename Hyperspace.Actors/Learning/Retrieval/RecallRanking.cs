@@ -1,0 +1,73 @@
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Search;
+
+namespace Hyperspace.Actors.Learning.Retrieval;
+
+/// <summary>Orders relevant items. Evidence and age change a score by a few percent, so they decide only between items of similar relevance.</summary>
+internal static class RecallRanking
+{
+    private const double OtherProjectFactor = 0.7;
+    private const double GeneratedFactor = 0.9;
+    private const double EvidenceWeight = 0.4;
+    private const double RecencyWeight = 0.05;
+
+    // One peer cannot outvote a team by repeating its rating.
+    private const ulong MaxRatingsPerPeer = 3;
+
+    private static readonly TimeSpan RecencyHalfLife = TimeSpan.FromDays(90);
+
+    /// <summary>Merges near-duplicates into the best of them, and returns the items best first. Lessons that are mostly rated wrong come last.</summary>
+    public static List<RecallHit> Rank(IEnumerable<RecallHit> hits, string? project, DateTimeOffset now, SearchTokenizer tokenizer)
+    {
+        var merged = new List<(RecallHit Hit, Wording Wording)>();
+        foreach (var hit in Order(hits))
+        {
+            var wording = new Wording(hit.Text, tokenizer);
+            var at = merged.FindIndex(other => other.Hit.Entry?.GetType() == hit.Entry?.GetType() && other.Wording.IsDuplicateOf(wording));
+            if (at < 0)
+            {
+                merged.Add((hit, wording));
+            }
+            else if (!IsDisputed(hit))
+            {
+                merged[at] = (merged[at].Hit with { Confirmations = merged[at].Hit.Confirmations + 1 }, merged[at].Wording);
+            }
+        }
+
+        return [.. Order(merged.Select(item => item.Hit))];
+
+        IEnumerable<RecallHit> Order(IEnumerable<RecallHit> items) =>
+            items
+                .OrderBy(IsDisputed)
+                .ThenByDescending(hit => hit.Score * GetFactor(hit, project, now))
+                .ThenByDescending(hit => GetFactor(hit, project, now))
+                .ThenByDescending(hit => hit.CreatedAt)
+                .ThenBy(hit => hit.Id, StringComparer.Ordinal);
+    }
+
+    private static double GetFactor(RecallHit hit, string? project, DateTimeOffset now)
+    {
+        var (helpful, wrong) = CountRatings(hit);
+        var lesson = (hit.Entry as LessonEntry)?.Lesson;
+        var support = helpful + hit.Confirmations + Math.Max(0, (lesson?.Authors ?? 0) - 1) + ((hit.Entry as RunEntry)?.Reward ?? 0);
+        var evidence = (support + 1) / (support + wrong + 2);
+        var recency = Math.Pow(0.5, Math.Max(0, (now - hit.CreatedAt) / RecencyHalfLife));
+        return (1 + (EvidenceWeight * (evidence - 0.5)) + (RecencyWeight * recency))
+            * (hit.IsFromOtherProject(project) ? OtherProjectFactor : 1)
+            * (lesson is { IsGenerated: true } ? GeneratedFactor : 1);
+    }
+
+    private static bool IsDisputed(RecallHit hit) => CountRatings(hit) is var (helpful, wrong) && wrong > helpful;
+
+    private static (double Helpful, double Wrong) CountRatings(RecallHit hit)
+    {
+        var (helpful, wrong) = (0.0, 0.0);
+        foreach (var rating in (hit.Entry as LessonEntry)?.Lesson.Ratings ?? [])
+        {
+            var scale = Math.Min(1, MaxRatingsPerPeer / Math.Max(1, (double)rating.Helpful + rating.Wrong));
+            (helpful, wrong) = (helpful + (scale * rating.Helpful), wrong + (scale * rating.Wrong));
+        }
+
+        return (helpful, wrong);
+    }
+}

@@ -1,0 +1,33 @@
+using Hyperspace.Contracts.Memory;
+
+namespace Hyperspace.Actors.Memory.Search;
+
+/// <summary>Orders search results so that outdated notes do not outrank their corrections.</summary>
+internal static class NoteOrder
+{
+    // An author controls the chain of replacements, and each link may cost a disk read.
+    private const int MaxChainLength = 32;
+
+    /// <summary>Moves or inserts each replacement directly before the best note that it replaces, and gives it that note's score.</summary>
+    /// <param name="ranked">The notes, best first.</param>
+    /// <param name="read">Reads a replacement that is not in the list. Returns null if the replacement must not be returned.</param>
+    public static List<MemoryNote> PutReplacementsFirst(IReadOnlyList<MemoryNote> ranked, Func<string, MemoryNote?> read)
+    {
+        var (ordered, seen, chain) = (new List<MemoryNote>(), new HashSet<string>(StringComparer.Ordinal), new Stack<MemoryNote>());
+        foreach (var first in ranked)
+        {
+            for (var note = first; note is not null && note.Author == first.Author && seen.Add(note.Id); note = FindReplacement(note))
+            {
+                chain.Push(note with { Score = first.Score });
+            }
+
+            ordered.AddRange(chain);
+            chain.Clear();
+        }
+
+        return ordered;
+
+        MemoryNote? FindReplacement(MemoryNote note) =>
+            note.ReplacedBy is { } id ? ranked.FirstOrDefault(other => other.Id == id) ?? (chain.Count < MaxChainLength ? read(id) : null) : null;
+    }
+}

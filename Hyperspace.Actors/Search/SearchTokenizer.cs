@@ -1,0 +1,242 @@
+using System.Collections.Frozen;
+using System.Globalization;
+using Hyperspace.Actors.Common;
+
+namespace Hyperspace.Actors.Search;
+
+/// <summary>One occurrence of a search term.</summary>
+/// <param name="Term">The hash of the word's stem.</param>
+/// <param name="Word">The word, in lower case.</param>
+/// <param name="Parent">For a part of a word, such as "name" in "getUserName", the term of the whole word. Otherwise 0.</param>
+internal readonly record struct SearchToken(uint Term, string Word, uint Parent = 0)
+{
+    /// <summary>Whether the token is a part or a variant of the preceding whole word.</summary>
+    public bool IsPart => Parent != 0;
+}
+
+/// <summary>The term statistics of a text, as used by a search index.</summary>
+/// <param name="Terms">Each distinct term and its frequency.</param>
+/// <param name="Length">The number of words.</param>
+/// <param name="IsQuestion">Whether the text ends with a question mark.</param>
+internal sealed record WordCounts(IReadOnlyDictionary<uint, int> Terms, int Length, bool IsQuestion);
+
+/// <summary>
+/// Splits lessons, runs, notes and queries into search terms. Terms are sent to other peers, so the term of an ordinary word must never change. This type is
+/// thread-safe.
+/// </summary>
+/// <param name="stemmer">The stemmer that reduces words to their stems.</param>
+internal sealed class SearchTokenizer(Stemmer stemmer)
+{
+    /// <summary>The maximum number of terms in one query to an index.</summary>
+    public const int MaxTerms = 64;
+
+    private const int MaxWordLength = 32;
+    private const string ChineseStopCharacters = "的了是在我你他她它们這这那和与與吗嗎呢吧不有么麼什";
+
+    private static readonly FrozenSet<string> Stopwords = FrozenSet.ToFrozenSet(
+        (
+            "a about above after again against all am an and any are as at be because been before being below between both but by can could d did do does "
+            + "doing don down during each few for from further get give had has have having he help her here his how i if in into is it its just ll m me more "
+            + "most my need no nor not now of off on once only or other our out over own please re s same she should so some such t tell than that the their "
+            + "them then there these they this through to too under until up us ve very want was we were what when where which while who why will with would y "
+            + "you your"
+        ).Split(' '),
+        StringComparer.Ordinal
+    );
+
+    // These words follow "Will" in a question, and the "t" belongs to "Don't".
+    private static readonly FrozenSet<string> WordsAfterAuxiliary = FrozenSet.ToFrozenSet(
+        "a an be do he i it my not our she t that the there these they this we you your".Split(' '),
+        StringComparer.Ordinal
+    );
+
+    // Korean particles and common verb endings, longest first.
+    private static readonly string[] KoreanSuffixes =
+    [
+        .. (
+            "은 는 이 가 을 를 의 에 로 와 과 도 만 랑 으로 에서 에게 한테 께서 부터 까지 보다 처럼 이랑 이나 에는 에도 로는 에서는 에서도 에서의 으로는 에게는 "
+            + "이다 입니다 하다 한다 합니다 했다 했습니다 해요 하세요 하는 하고 하면 하기 해야 된다 됩니다"
+        )
+            .Split(' ')
+            .OrderByDescending(suffix => suffix.Length),
+    ];
+
+    private enum Script
+    {
+        None,
+        Spaced,
+        Korean,
+        Unspaced,
+    }
+
+    /// <summary>Returns whether a string ends with a question mark.</summary>
+    public static bool IsQuestion(string text) => text.AsSpan().TrimEnd() is [.., '?' or '？' or '؟'];
+
+    /// <summary>Counts the terms of a text.</summary>
+    public WordCounts CountWords(string text)
+    {
+        var (terms, length) = (new Dictionary<uint, int>(), 0);
+        foreach (var token in Tokenize(text))
+        {
+            terms[token.Term] = terms.GetValueOrDefault(token.Term) + 1;
+            length += token.IsPart ? 0 : 1;
+        }
+
+        return new WordCounts(terms, length, IsQuestion(text));
+    }
+
+    /// <summary>Returns the distinct terms of a query in order of first occurrence, with whole words before parts of words.</summary>
+    public IReadOnlyList<uint> GetQueryTerms(string text) =>
+        [.. Tokenize(text).OrderBy(token => token.IsPart).Select(token => token.Term).Distinct().Take(MaxTerms)];
+
+    /// <summary>Returns the tokens of a text in order, without stop words.</summary>
+    public List<SearchToken> Tokenize(string text)
+    {
+        text = UnicodeFolding.Fold(text);
+        var (tokens, hasLowercase) = (new List<SearchToken>(), text.Any(char.IsLower));
+        for (var end = 0; end < text.Length; )
+        {
+            var (start, script) = (end, GetScript(text[end++]));
+            while (script != Script.None && end < text.Length && (GetScript(text[end]) == script || IsMark(text[end])))
+            {
+                end++;
+            }
+
+            switch (script)
+            {
+                case Script.Spaced:
+                    AddWord(tokens, text, start, end, hasLowercase);
+                    break;
+                case Script.Korean:
+                    AddKorean(tokens, text[start..Math.Min(end, start + MaxWordLength)], isAttached: start > 0 && char.IsLetterOrDigit(text[start - 1]));
+                    break;
+                case Script.Unspaced:
+                    AddPairs(tokens, text, start, end);
+                    break;
+            }
+        }
+
+        return tokens;
+    }
+
+    /// <summary>Returns the term of a lowercase word.</summary>
+    public uint GetTerm(string word) => word.All(IsLatinOrDigit) ? stemmer.Hash(word) : Fnv1a.Hash(word.Replace('ς', 'σ'));
+
+    private void AddWord(List<SearchToken> tokens, string text, int start, int end, bool hasLowercase)
+    {
+        var word = text[start..Math.Min(end, start + MaxWordLength)].ToLowerInvariant() + GetLanguageSuffix(text, start, end);
+        if (!Stopwords.Contains(word))
+        {
+            tokens.Add(new SearchToken(GetTerm(word), word));
+            AddCamelCaseParts(tokens, text.AsSpan(start..end));
+        }
+        else if (hasLowercase && IsName(text, start, end))
+        {
+            // Hashed in upper case, so that "US" differs from the stem of "use".
+            tokens.Add(new SearchToken(Fnv1a.Hash(word.ToUpperInvariant()), word));
+        }
+    }
+
+    private void AddCamelCaseParts(List<SearchToken> tokens, ReadOnlySpan<char> name)
+    {
+        var (parent, start) = (tokens[^1].Term, 0);
+        for (var i = 1; i <= name.Length; i++)
+        {
+            if (i == name.Length ? start > 0 : StartsPart(name, i))
+            {
+                var part = name[start..Math.Min(i, start + MaxWordLength)].ToString().ToLowerInvariant();
+                if (part.Length > 1 && !Stopwords.Contains(part))
+                {
+                    tokens.Add(new SearchToken(GetTerm(part), part, parent));
+                }
+
+                start = i;
+            }
+        }
+    }
+
+    // Splits "getName" and "HTTPServer", but not "URLs".
+    private static bool StartsPart(ReadOnlySpan<char> name, int i) =>
+        char.IsUpper(name[i]) && (char.IsLower(name[i - 1]) || (i + 2 < name.Length && char.IsLower(name[i + 1]) && char.IsLower(name[i + 2])));
+
+    // Distinguishes C++, g++, C# and F# from the bare letters.
+    private static string GetLanguageSuffix(string text, int start, int end) =>
+        text.AsSpan(end) switch
+        {
+            _ when end - start > 1 || !char.IsLetter(text[start]) => "",
+            ['+', '+', ..] => "++",
+            ['#'] => "#",
+            ['#', var next, ..] when !char.IsAsciiLetter(next) => "#",
+            _ => "",
+        };
+
+    /// <summary>Returns whether a stop word is written like a name: "IT", "the Who", or "Will" and "Don" unless they are verbs.</summary>
+    private static bool IsName(string text, int start, int end)
+    {
+        if (end - start < 2 || !char.IsUpper(text[start]))
+        {
+            return false;
+        }
+
+        if (char.IsUpper(text[start + 1]) || (start > 1 && text[start - 1] == ' ' && char.IsLower(text[start - 2])))
+        {
+            return true;
+        }
+
+        return text.AsSpan(start..end) is "Will" or "Don"
+            && !WordsAfterAuxiliary.Contains(string.Concat(text.Skip(end + 1).TakeWhile(char.IsLetter)).ToLowerInvariant());
+    }
+
+    // The full word is a term too, because a noun can end in a syllable that looks like a particle.
+    private static void AddKorean(List<SearchToken> tokens, string word, bool isAttached)
+    {
+        if (isAttached && KoreanSuffixes.Contains(word))
+        {
+            return;
+        }
+
+        var suffix = Array.Find(KoreanSuffixes, suffix => word.Length > suffix.Length && word.EndsWith(suffix, StringComparison.Ordinal));
+        var stem = word[..^(suffix?.Length ?? 0)];
+        tokens.Add(new SearchToken(Fnv1a.Hash(stem), stem));
+        if (suffix is not null)
+        {
+            tokens.Add(new SearchToken(Fnv1a.Hash(word), word, tokens[^1].Term));
+        }
+    }
+
+    /// <summary>Adds each pair of adjacent characters of a script without spaces. A Chinese character is also a term by itself.</summary>
+    private static void AddPairs(List<SearchToken> tokens, string text, int start, int end)
+    {
+        List<int> offsets = [.. Enumerable.Range(start, end - start).Where(i => !IsMark(text[i])), end];
+        var (count, parent) = (offsets.Count - 1, 0u);
+        for (var i = 0; i < count; i++)
+        {
+            if (i == 0 || i < count - 1)
+            {
+                var pair = text[offsets[i]..offsets[Math.Min(i + 2, count)]];
+                tokens.Add(new SearchToken(parent = Fnv1a.Hash(pair), pair));
+            }
+
+            if (count > 1 && text[offsets[i]] is >= '\u3400' and <= '\u9FFF' and var c && !ChineseStopCharacters.Contains(c, StringComparison.Ordinal))
+            {
+                tokens.Add(new SearchToken(Fnv1a.Hash(c.ToString()), c.ToString(), parent));
+            }
+        }
+    }
+
+    private static Script GetScript(char c) =>
+        c switch
+        {
+            _ when !char.IsLetterOrDigit(c) => Script.None,
+            >= '\uAC00' and <= '\uD7A3' => Script.Korean,
+
+            // Thai and Lao, Myanmar, Khmer, and the East Asian scripts.
+            (>= '\u0E00' and <= '\u0EFF') or (>= '\u1000' and <= '\u109F') or (>= '\u1780' and <= '\u17FF') or >= '\u2E80' => Script.Unspaced,
+            _ => Script.Spaced,
+        };
+
+    private static bool IsMark(char c) => char.GetUnicodeCategory(c) is UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark;
+
+    // The stemmer would split a word at any other character, such as a vowel sign.
+    private static bool IsLatinOrDigit(char c) => c is (< '\u0250' or (>= '\u1E00' and <= '\u1EFF')) and not ('+' or '#');
+}

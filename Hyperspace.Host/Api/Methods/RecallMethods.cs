@@ -1,0 +1,127 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>learning.recall</c> API method.</summary>
+internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory, LessonCatalog catalog, RecallSearch search, LessonResults lessons)
+{
+    private const string LessonKind = "lesson";
+    private const string RunKind = "run";
+    private const string NoteKind = "note";
+    private const int ShortIdLength = 8;
+
+    // Reserved for the ID, author, date and evidence that are shown with each item.
+    private const int HeaderTokens = 30;
+
+    private static readonly string[] AllKinds = [LessonKind, RunKind, NoteKind];
+
+    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.LearningRecall request, CancellationToken ct) => RecallAsync(request, ct))];
+
+    private async Task<IReadOnlyList<Dto.RecalledItem>> RecallAsync(Dto.LearningRecall request, CancellationToken cancellationToken)
+    {
+        var kinds = request.Kinds is { Count: > 0 } requested ? requested : AllKinds;
+        if (kinds.Except(AllKinds).FirstOrDefault() is { } unknown)
+        {
+            throw JsonRpcException.BadParams($"Unknown kind '{unknown}'. Use one of: {string.Join(", ", AllKinds)}.");
+        }
+
+        var options = new RecallOptions(request.TaskType is { } tag ? TaskTypes.Normalize(tag) : null, ProjectNames.Find(request.Folder))
+        {
+            Tools = request.Tools ?? [],
+            IncludesLessons = kinds.Contains(LessonKind),
+            IncludesRuns = kinds.Contains(RunKind),
+        };
+        await catalog.WaitUntilCurrentAsync(cancellationToken);
+        var query = search.Parse(request.Query);
+        var find = new MemoryCommands.FindCandidates(query.Terms, RecallLimits.MaxCandidates);
+        var notes = kinds.Contains(NoteKind)
+            ? await actors.AskAsync<ActorKeys.Memory, NoteCandidates>(find, cancellationToken: cancellationToken)
+            : NoteCandidates.None;
+
+        var (items, remaining) = (new List<Dto.RecalledItem>(), request.TokenBudget);
+        foreach (var hit in search.Search(query, options, notes).TakeWhile(_ => remaining > HeaderTokens))
+        {
+            var run = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;
+            var tokens = HeaderTokens + TokenCounter.Count(hit.Text) + (run is null ? 0 : CountTokens(run));
+            if (tokens <= remaining && (run is not null || hit.Entry is not RunEntry))
+            {
+                items.Add(ToApi(hit, run, options.Project));
+                remaining -= tokens;
+            }
+        }
+
+        return items;
+    }
+
+    /// <summary>Reads a run and shortens its values. Returns null if the run was deleted after it was indexed.</summary>
+    private async Task<TrajectoryView?> ReadRunAsync(RunEntry entry, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var get = new TrajectoryCommands.Get(entry.TaskType, entry.Id, Full: false);
+            var run = (await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, cancellationToken: cancellationToken)).Run;
+            return run with
+            {
+                Input = Shorten(run.Input),
+                Output = Shorten(run.Output),
+                Steps = [.. run.Steps.TakeLast(RecallLimits.MaxRunSteps).Select(Shorten)],
+            };
+        }
+        catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
+        {
+            return null;
+        }
+    }
+
+    // The result of a stranger's tool is the stranger's text. Trust may have changed since the run was recorded.
+    private TrajectoryStepView Shorten(TrajectoryStepView step)
+    {
+        var isTrusted = step.Name.Split('/') is not [var provider, _, ..] || directory.IsTrusted(provider);
+        return step with
+        {
+            Thought = Shorten(step.Thought),
+            Input = Shorten(step.Input),
+            Output = isTrusted ? Shorten(step.Output) : null,
+            Error = isTrusted ? Shorten(step.Error) : null,
+        };
+    }
+
+    private static string? Shorten(string? value) => value is null ? null : Truncation.ToLength(value, RecallLimits.MaxRunValueLength);
+
+    private static int CountTokens(TrajectoryView run) =>
+        TokenCounter.Count(string.Concat(run.Steps.Select(step => $"{step.Name} {step.Thought} {step.Input} {step.Output} {step.Error}\n")) + run.Output);
+
+    private Dto.RecalledItem ToApi(RecallHit hit, TrajectoryView? run, string? project) =>
+        new(
+            hit.Entry switch
+            {
+                LessonEntry => LessonKind,
+                RunEntry => RunKind,
+                _ => NoteKind,
+            },
+            hit.Id,
+            hit.Id[..ShortIdLength],
+            hit.Text,
+            Math.Round(hit.Relevance, 3),
+            hit.Author,
+            directory.GetDisplayName(hit.Author),
+            hit.CreatedAt,
+            hit.Project,
+            hit.IsFromOtherProject(project),
+            hit.Confirmations,
+            hit.Entry is LessonEntry lesson ? lessons.ToApi(lesson) : null,
+            run is null ? null : ApiResults.From(run, directory)
+        );
+}
