@@ -6,6 +6,7 @@ using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Dashboard;
 using Hyperspace.Benchmarks.Learn;
+using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Benchmarks.Libp2p;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Matrix;
@@ -128,6 +129,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     libp2p,
     payments,
     LearnCommand.Create(json),
+    LessonsCommand.Create(json),
     churn,
     ClusterCommand.Create(json, minutes),
     ScaleCommand.Create(json),

@@ -1,0 +1,66 @@
+using System.CommandLine;
+using Hyperspace.Benchmarks.Compare;
+using Hyperspace.Benchmarks.Loop;
+
+namespace Hyperspace.Benchmarks.Lessons;
+
+/// <summary>The <c>lessons</c> command, which measures the quality and the latency of lesson retrieval.</summary>
+internal static class LessonsCommand
+{
+    private static readonly string[] Parts = ["quality", "latency"];
+    private static readonly string[] Sets = [LessonData.Development, LessonData.HeldOut];
+
+    public static Command Create(Option<bool> json)
+    {
+        var only = new Option<string[]>("--only")
+        {
+            Description = $"The parts to run: {string.Join(", ", Parts)}. Can be repeated (default: all).",
+            AllowMultipleArgumentsPerToken = true,
+        }.AcceptOnlyFromAmong(Parts);
+        var set = new Option<string?>("--set") { Description = "The queries for the quality part (default: both sets)." }.AcceptOnlyFromAmong(Sets);
+        var baseline = new Option<DirectoryInfo?>("--baseline")
+        {
+            Description = "The baseline build for the quality part: a checkout built with -c Release, or a folder that contains its hyperspace.dll.",
+        };
+        var lessons = new Option<int>("--lessons") { Description = "The number of lessons for the latency part.", DefaultValueFactory = _ => 100_000 };
+        var command = new Command("lessons", "Measure which lessons the recall tool returns, and its latency compared with a plain SQLite FTS5 query.")
+        {
+            only,
+            set,
+            baseline,
+            lessons,
+        };
+        command.SetAction(
+            async (parsed, cancellationToken) =>
+            {
+                var folder = parsed.GetValue(baseline);
+                var program = folder is null ? null : BuildLocator.FindProgram(folder);
+                if (folder is not null && program is null)
+                {
+                    await Console.Error.WriteLineAsync(
+                        $"No hyperspace.dll was found in {folder.FullName}. Build it first: dotnet build -c Release Hyperspace.Host"
+                    );
+                    return 2;
+                }
+
+                Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
+                var parts = parsed.GetValue(only) is { Length: > 0 } selected ? selected : Parts;
+                var figures = new List<Figure>();
+                if (parts.Contains("quality"))
+                {
+                    figures.AddRange(await RecallQualityPart.RunAsync(parsed.GetValue(set) is { } name ? [name] : Sets, program, progress, cancellationToken));
+                }
+
+                if (parts.Contains("latency"))
+                {
+                    figures.AddRange(await RecallLatencyPart.RunAsync(parsed.GetValue(lessons), progress, cancellationToken));
+                }
+
+                var report = new FigureReport(figures);
+                Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
+                return figures.All(figure => figure.Met != false) ? 0 : 1;
+            }
+        );
+        return command;
+    }
+}
