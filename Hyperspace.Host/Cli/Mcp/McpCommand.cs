@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
@@ -32,7 +33,13 @@ internal static class McpCommand
             {
                 var maxSpend = ParseBudget(parsed.GetValue(budget));
                 var id = parsed.GetValue(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRunCache.NewId();
-                using var peer = new McpForwarder(parsed.GetValue(CommonOptions.Data)!.FullName, id, maxSpend, parsed.GetValue(pin)!);
+                using var peer = new McpForwarder(
+                    parsed.GetValue(CommonOptions.Data)!.FullName,
+                    id,
+                    maxSpend,
+                    parsed.GetValue(pin)!,
+                    BackgroundPeer.StartWithSavedOptionsAsync
+                );
                 var warmUp = peer.WarmUpAsync(cancellationToken);
                 using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
                 await using var output = Console.OpenStandardOutput();

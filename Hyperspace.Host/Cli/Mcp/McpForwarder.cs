@@ -7,7 +7,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
-using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
@@ -25,16 +24,55 @@ internal sealed class PeerUnreachableException(string message) : Exception(messa
 /// <param name="runId">The ID of the run that all calls belong to.</param>
 /// <param name="budget">The run's budget in USDC, or null to use the peer's default.</param>
 /// <param name="pins">The network tools to expose as separate MCP tools.</param>
-internal sealed class McpForwarder(string dataDirectory, string runId, decimal? budget, IReadOnlyCollection<string> pins) : IDisposable
+/// <param name="startPeer">Starts a peer on a data directory. Returns false if another peer process is using the directory.</param>
+internal sealed class McpForwarder(
+    string dataDirectory,
+    string runId,
+    decimal? budget,
+    IReadOnlyCollection<string> pins,
+    Func<string, CancellationToken, Task<bool>> startPeer
+) : IDisposable
 {
     private const int MaxAttempts = 3;
     private const string RevisionMember = "io.modelcontextprotocol/protocolVersion";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly HttpClient _http = ApiClient.CreateHttpClient(Timeout.InfiniteTimeSpan);
     private readonly SemaphoreSlim _resolveLock = new(1);
-    private PeerLocation? _peer;
+    private volatile PeerLocation? _peer;
+
+    /// <summary>The number of pinned tools.</summary>
+    public int PinCount => pins.Count;
+
+    /// <summary>Whether a ready peer has been found. The peer may have stopped since.</summary>
+    public bool HasFoundPeer => _peer is not null;
+
+    /// <summary>Returns the protocol revision that a request specifies, or null for the revisions that negotiate it in a handshake.</summary>
+    public static string? GetRequestRevision(JsonObject message) => (GetMeta(message)?[RevisionMember] as JsonValue)?.ToString();
+
+    /// <summary>Returns a request's metadata, or null if it has none.</summary>
+    public static JsonObject? GetMeta(JsonObject message) => (message["params"] as JsonObject)?["_meta"] as JsonObject;
+
+    /// <summary>Returns whether a peer is ready now. Does not start a peer or wait for one.</summary>
+    public async Task<bool> IsReadyAsync(CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(ProbeTimeout);
+        try
+        {
+            return await FindReadyPeerAsync(timeout.Token) is not null;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Waits until a peer is ready, starting one if necessary.</summary>
+    /// <exception cref="PeerUnreachableException">The peer did not start.</exception>
+    public Task StartAsync(CancellationToken cancellationToken) => FindOrStartPeerAsync(null, cancellationToken);
 
     /// <summary>Finds or starts the peer before the first message needs it.</summary>
     public async Task WarmUpAsync(CancellationToken cancellationToken)
@@ -172,9 +210,9 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
             yield return (McpEndpoint.PinHeader, string.Join(',', pins));
         }
 
-        var parameters = message["params"];
-        if ((parameters?["_meta"]?[RevisionMember] as JsonValue)?.ToString() is { } requestRevision)
+        if (GetRequestRevision(message) is { } requestRevision)
         {
+            var parameters = message["params"]!;
             yield return ("MCP-Protocol-Version", requestRevision);
             yield return ("Mcp-Method", method);
             if ((parameters["name"] ?? parameters["uri"] ?? parameters["taskId"]) is JsonValue name)
@@ -219,7 +257,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
                     return found;
                 }
 
-                if (!await BackgroundPeer.StartWithSavedOptionsAsync(dataDirectory, timeout.Token))
+                if (!await startPeer(dataDirectory, timeout.Token))
                 {
                     await Task.Delay(PollInterval, timeout.Token);
                 }

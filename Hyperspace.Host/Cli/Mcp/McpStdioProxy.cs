@@ -10,7 +10,7 @@ namespace Hyperspace.Host.Cli.Mcp;
 
 /// <summary>
 /// The stdio transport of <c>hyperspace mcp</c>. It reads one JSON-RPC message per line and forwards the messages to a running peer's <c>/mcp</c> endpoint.
-/// Only the handshake is answered by the proxy itself. The proxy writes nothing but JSON-RPC messages to the output.
+/// Requests that clients send at startup do not wait for the peer. The proxy writes nothing but JSON-RPC messages to the output.
 /// </summary>
 /// <param name="input">The reader for messages from the client.</param>
 /// <param name="output">The stream for messages to the client.</param>
@@ -19,6 +19,8 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
 {
     private const int MaxInFlight = 256;
     private const int ParseError = -32700;
+    private const int ServerError = -32000;
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(3);
 
     private readonly SemaphoreSlim _writeLock = new(1);
     private readonly SemaphoreSlim _inFlightSlots = new(MaxInFlight);
@@ -28,6 +30,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
     /// <summary>Serves requests until the input ends and all in-flight requests have completed.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        await using var lists = new McpListResponder(peer, NotifyAsync);
         var calls = new ConcurrentDictionary<Task, bool>();
         while (await input.ReadLineAsync(cancellationToken) is { } line)
         {
@@ -37,7 +40,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
             }
 
             await _inFlightSlots.WaitAsync(cancellationToken);
-            var call = ServeAsync(line, cancellationToken);
+            var call = ServeAsync(line, lists, cancellationToken);
             calls[call] = true;
             _ = call.ContinueWith(
                 ended =>
@@ -54,7 +57,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         await Task.WhenAll(calls.Keys);
     }
 
-    private async Task ServeAsync(string line, CancellationToken stopping)
+    private async Task ServeAsync(string line, McpListResponder lists, CancellationToken stopping)
     {
         JsonObject message;
         try
@@ -82,13 +85,25 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
             case "server/discover":
                 await RespondAsync(id, "result", McpHandshake.CreateDiscoverResult());
                 return;
-            case "ping":
+            // The peer sends no log messages, so the level has no effect.
+            case "ping" or "logging/setLevel":
                 await RespondAsync(id, "result", []);
                 return;
-            case "notifications/cancelled":
-                if (message["params"]?["requestId"] is { } cancelled && _inFlight.TryGetValue(cancelled.ToJsonString(), out var call))
+            case "subscriptions/listen" when id is not null:
+                if (!await lists.SubscribeAsync(id, (message["params"] as JsonObject)?["notifications"] as JsonObject))
                 {
-                    await call.CancelAsync();
+                    await RespondAsync(id, "error", new JsonObject { ["code"] = ServerError, ["message"] = "Too many subscriptions. Cancel one first." });
+                }
+
+                return;
+            case "notifications/cancelled":
+                if (message["params"]?["requestId"] is { } cancelled)
+                {
+                    lists.Unsubscribe(cancelled);
+                    if (_inFlight.TryGetValue(cancelled.ToJsonString(), out var call))
+                    {
+                        await call.CancelAsync();
+                    }
                 }
 
                 return;
@@ -101,6 +116,17 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         _inFlight[key] = cancel;
         try
         {
+            if (id is not null && McpListResponder.Handles(method))
+            {
+                await lists.RespondAsync(message, method, _revision, answer => WriteAsync(answer.ToJsonString(JsonText.Plain)), cancel.Token);
+                return;
+            }
+
+            if (!peer.HasFoundPeer && McpForwarder.GetMeta(message)?["progressToken"] is { } progressToken)
+            {
+                await WaitForPeerAsync(progressToken, cancel.Token);
+            }
+
             await foreach (var response in peer.SendAsync(message, method, _revision, cancel.Token))
             {
                 await WriteAsync(response);
@@ -112,13 +138,42 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         }
         catch (PeerUnreachableException e) when (id is not null)
         {
-            await RespondAsync(id, "error", new JsonObject { ["code"] = -32000, ["message"] = e.Message });
+            await RespondAsync(id, "error", new JsonObject { ["code"] = ServerError, ["message"] = e.Message });
         }
         finally
         {
             _inFlight.TryRemove(new KeyValuePair<string, CancellationTokenSource>(key, cancel));
         }
     }
+
+    /// <summary>Reports progress until the peer has started. Clients such as opencode extend a call's timeout with each notification.</summary>
+    private async Task WaitForPeerAsync(JsonNode progressToken, CancellationToken cancellationToken)
+    {
+        var started = peer.StartAsync(cancellationToken);
+        for (var count = 1; await Task.WhenAny(started, Task.Delay(ProgressInterval, CancellationToken.None)) != started; count++)
+        {
+            // Progress must increase, so these values stay below the first one that the peer reports.
+            var progress = new JsonObject
+            {
+                ["progressToken"] = progressToken.DeepClone(),
+                ["progress"] = count / (count + 1.0),
+                ["message"] = "The Hyperspace peer is starting.",
+            };
+            await NotifyAsync("notifications/progress", progress);
+        }
+
+        await started;
+    }
+
+    private Task NotifyAsync(string method, JsonObject parameters) =>
+        WriteAsync(
+            new JsonObject
+            {
+                ["jsonrpc"] = "2.0",
+                ["method"] = method,
+                ["params"] = parameters,
+            }.ToJsonString(JsonText.Plain)
+        );
 
     private Task RespondAsync(JsonNode? id, string member, JsonObject value) =>
         WriteAsync(

@@ -87,17 +87,7 @@ internal static class McpEndpoint
         var pinned = await services
             .GetRequiredService<PinnedToolResolver>()
             .ResolveAsync(GetHeader(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
-        options.ToolCollection =
-        [
-            new FindTools(caller),
-            new CallTool(caller),
-            new DelegateTool(caller),
-            new PayPeer(caller),
-            new Recall(caller),
-            new Remember(caller),
-            new ReportOutcome(caller),
-            new RunStatus(caller),
-        ];
+        options.ToolCollection = [.. BuiltInTools.All.Select(tool => tool.Create(caller))];
         foreach (var tool in pinned)
         {
             // A pinned tool never replaces another tool with the same name.

@@ -5,7 +5,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
 /// The MCP server's handshake responses. <c>hyperspace mcp</c> sends them without waiting for the peer to start, because clients give up on a server whose
-/// handshake is slow. A test verifies that they match the peer's own responses.
+/// handshake is slow. A test verifies that they match the peer's own responses, except that only the stdio transport reports list changes.
 /// </summary>
 internal static class McpHandshake
 {
@@ -46,7 +46,7 @@ internal static class McpHandshake
         };
 
     private static JsonObject CreateCapabilities(params IEnumerable<string> names) =>
-        new(names.Select(name => KeyValuePair.Create(name, (JsonNode?)new JsonObject())))
+        new(names.Select(name => KeyValuePair.Create(name, (JsonNode?)(name == "logging" ? [] : new JsonObject { ["listChanged"] = true }))))
         {
             ["extensions"] = new JsonObject { [TaskExtension.Id] = new JsonObject() },
         };

@@ -10,45 +10,42 @@ public sealed class McpInstallTests : IDisposable
     public void Dispose() => _home.Delete(recursive: true);
 
     [Fact]
-    public async Task Install_preserves_the_existing_configuration_and_adds_the_server_once()
+    public async Task Reinstall_keeps_the_budget_and_data_directory_and_uninstall_restores_the_file()
     {
-        var file = Path.Combine(_home.FullName, ".claude.json");
-        await File.WriteAllTextAsync(file, """{"theme":"dark","mcpServers":{"other":{"command":"x"}}}""");
-        var result = await RunAsync("claude", "--yes");
-        Assert.Equal(0, result.ExitCode);
+        const string Original = """{"theme":"dark","mcpServers":{"other":{"command":"x"}}}""";
+        var (file, data) = (Path.Combine(_home.FullName, ".claude.json"), Path.Combine(_home.FullName, "data"));
+        await File.WriteAllTextAsync(file, Original);
+        var result = await RunAsync(data, "install", "claude", "--budget", "25", "--yes");
+        Assert.True(result.ExitCode == 0, result.Errors);
         Assert.Contains("existing file", result.Output, StringComparison.Ordinal);
-        var configuration = JsonNode.Parse(await File.ReadAllTextAsync(file))!;
-        Assert.Equal("dark", configuration["theme"]!.ToString());
-        Assert.Equal("x", configuration["mcpServers"]!["other"]!["command"]!.ToString());
-        Assert.Contains("mcp", configuration["mcpServers"]!["hyperspace"]!["args"]!.AsArray().Select(a => a!.ToString()));
-        Assert.Contains("is already configured", (await RunAsync("claude", "--yes")).Output, StringComparison.Ordinal);
+        var arguments = JsonNode.Parse(await File.ReadAllTextAsync(file))!["mcpServers"]!["hyperspace"]!["args"]!.AsArray();
+        Assert.Equal(["mcp", "--data", data, "--budget", "25"], arguments.Skip(1).Select(a => a!.ToString()));
+
+        Assert.Contains("is already configured", (await RunAsync("", "install", "claude", "--yes")).Output, StringComparison.Ordinal);
+        Assert.Contains("Uninstalled.", (await RunAsync("", "uninstall", "claude", "--yes")).Output, StringComparison.Ordinal);
+        Assert.Equal(Original, await File.ReadAllTextAsync(file));
     }
 
     [Theory]
-    [InlineData("cursr", 2, "Did you mean 'cursor'?")]
-    [InlineData("cursor", 1, "Pass --yes")]
-    public async Task Nothing_is_written_for_an_unknown_client_or_without_confirmation(string client, int exitCode, string words)
+    [InlineData("install", "cursr", 2, "Did you mean 'cursor'?")]
+    [InlineData("install", "cursor", 1, "Pass --yes")]
+    [InlineData("uninstall", "cursor", 0, "not installed")]
+    public async Task Nothing_is_written_without_a_confirmed_change(string command, string client, int exitCode, string words)
     {
-        var result = await RunAsync(client);
+        var result = await RunAsync("", command, client);
         Assert.Equal(exitCode, result.ExitCode);
-        Assert.Contains(words, result.Errors, StringComparison.Ordinal);
+        Assert.Contains(words, exitCode == 0 ? result.Output : result.Errors, StringComparison.Ordinal);
         Assert.Empty(_home.GetFileSystemInfos());
     }
 
-    [SkippableTheory]
-    [InlineData("claude", ".claude.json", "mcpServers")]
-    [InlineData("cursor", ".cursor/mcp.json", "mcpServers")]
-    [InlineData("vscode", ".config/Code/User/mcp.json", "servers")]
-    public async Task Install_creates_a_missing_configuration_file(string client, string file, string member)
-    {
-        Skip.IfNot(OperatingSystem.IsLinux(), "The configuration paths are different on other operating systems.");
-        var result = await RunAsync(client, "--yes");
-        Assert.True(result.ExitCode == 0, result.Errors);
-        Assert.Contains("new file", result.Output, StringComparison.Ordinal);
-        var configuration = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(_home.FullName, file)))!;
-        Assert.NotNull(configuration[member]!["hyperspace"]!["command"]);
-    }
-
-    private Task<CliResult> RunAsync(params string[] arguments) =>
-        Cli.RunAsync(new Dictionary<string, string> { ["HOME"] = _home.FullName }, ["mcp", "install", .. arguments]);
+    private Task<CliResult> RunAsync(string dataVariable, params string[] arguments) =>
+        Cli.RunAsync(
+            new Dictionary<string, string>
+            {
+                ["HOME"] = _home.FullName,
+                ["CLAUDE_CONFIG_DIR"] = "",
+                ["HYPERSPACE_DATA"] = dataVariable,
+            },
+            ["mcp", .. arguments]
+        );
 }

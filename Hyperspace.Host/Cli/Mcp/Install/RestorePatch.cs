@@ -10,32 +10,38 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 /// <c>"mcpServers": {}</c> was there before, so the install command stores this patch in the data directory.
 /// </summary>
 /// <param name="Hash">The hash of the text that the patch applies to.</param>
-/// <param name="Prefix">The number of leading characters to keep.</param>
-/// <param name="Suffix">The number of trailing characters to keep.</param>
-/// <param name="Middle">The original UTF-16 code units between the two.</param>
-internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, int[] Middle)
+/// <param name="Prefix">The number of leading UTF-8 bytes to keep.</param>
+/// <param name="Suffix">The number of trailing UTF-8 bytes to keep.</param>
+/// <param name="Middle">The original bytes between the two.</param>
+internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] Middle)
 {
     private const string FolderName = "mcp-install";
 
     /// <summary>Stores the patch that turns the uninstalled text of a file into its original text.</summary>
     public static void Save(string dataDirectory, string file, string uninstalled, string original)
     {
-        var prefix = uninstalled.AsSpan().CommonPrefixLength(original);
-        var suffix = uninstalled[prefix..].Reverse().Zip(original[prefix..].Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
-        var patch = new RestorePatch(ComputeHash(uninstalled), prefix, suffix, [.. original[prefix..^suffix].Select(c => (int)c)]);
+        var (from, to) = (Encoding.UTF8.GetBytes(uninstalled), Encoding.UTF8.GetBytes(original));
+        var prefix = from.AsSpan().CommonPrefixLength(to);
+        var suffix = from.Skip(prefix).Reverse().Zip(to.Skip(prefix).Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
+        var patch = new RestorePatch(ComputeHash(uninstalled), prefix, suffix, to[prefix..^suffix]);
         PrivateFiles.CreateDirectory(dataDirectory);
         PrivateFiles.CreateDirectory(Path.Combine(dataDirectory, FolderName));
         PrivateFiles.Write(GetPath(dataDirectory, file), JsonSerializer.SerializeToUtf8Bytes(patch));
     }
 
     /// <summary>Returns a file's original text, or null if no patch was stored or the file has changed since.</summary>
-    public static string? Restore(string dataDirectory, string file, string uninstalled) =>
-        GetPath(dataDirectory, file) is var path
-        && File.Exists(path)
-        && JsonSerializer.Deserialize<RestorePatch>(File.ReadAllBytes(path)) is { } patch
-        && patch.Hash == ComputeHash(uninstalled)
-            ? uninstalled[..patch.Prefix] + string.Concat(patch.Middle.Select(c => (char)c)) + uninstalled[^patch.Suffix..]
-            : null;
+    public static string? Restore(string dataDirectory, string file, string uninstalled)
+    {
+        var path = GetPath(dataDirectory, file);
+        if (!File.Exists(path) || JsonSerializer.Deserialize<RestorePatch>(File.ReadAllBytes(path)) is not { } patch || patch.Hash != ComputeHash(uninstalled))
+        {
+            return null;
+        }
+
+        var from = Encoding.UTF8.GetBytes(uninstalled);
+        byte[] original = [.. from[..patch.Prefix], .. patch.Middle, .. from[^patch.Suffix..]];
+        return Encoding.UTF8.GetString(original);
+    }
 
     /// <summary>Deletes a file's patch, if there is one.</summary>
     public static void Delete(string dataDirectory, string file)

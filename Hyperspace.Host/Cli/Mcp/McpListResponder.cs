@@ -1,0 +1,222 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Endpoints.Mcp;
+using ModelContextProtocol;
+
+namespace Hyperspace.Host.Cli.Mcp;
+
+/// <summary>
+/// Answers the list requests that clients send at startup. Clients drop a server whose lists are slow, so a provisional list is returned if the peer is not
+/// ready. The client is notified when the peer's own list turns out to be different.
+/// </summary>
+/// <param name="peer">The forwarder that sends requests to the peer.</param>
+/// <param name="notify">Sends a notification, given its method and parameters, to the client.</param>
+internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObject, Task> notify) : IAsyncDisposable
+{
+    private const string ToolsList = "tools/list";
+    private const string SubscriptionMember = "io.modelcontextprotocol/subscriptionId";
+    private const int MaxSubscriptions = 16;
+
+    // Claude Code, Codex and opencode allow 30 seconds for startup.
+    private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(30);
+
+    /// <summary>The name of the result property that holds the items, for each list method.</summary>
+    private static readonly Dictionary<string, string> Lists = new(StringComparer.Ordinal)
+    {
+        [ToolsList] = "tools",
+        ["prompts/list"] = "prompts",
+        ["resources/list"] = "resources",
+        ["resources/templates/list"] = "resourceTemplates",
+    };
+
+    private static readonly string[] SubscriptionFilters = ["toolsListChanged", "promptsListChanged", "resourcesListChanged"];
+
+    private readonly ConcurrentDictionary<string, (JsonNode Id, JsonObject Filter)> _subscriptions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (CancellationTokenSource Cancel, Task Task)> _watchers = new(StringComparer.Ordinal);
+    private readonly SemaphoreSlim _watchersLock = new(1);
+
+    /// <summary>Returns whether a method is a list request.</summary>
+    public static bool Handles(string method) => Lists.ContainsKey(method);
+
+    /// <summary>Answers a list request.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="method">The request's method.</param>
+    /// <param name="revision">The protocol revision of the <c>initialize</c> handshake, or null if the client uses a revision without one.</param>
+    /// <param name="respond">Sends the response to the client.</param>
+    /// <param name="cancellationToken">A token that cancels the request.</param>
+    public async Task RespondAsync(JsonObject request, string method, string? revision, Func<JsonObject, Task> respond, CancellationToken cancellationToken)
+    {
+        // A client that receives no notifications, such as Codex, would never see its pinned tools unless this request waits for them.
+        var mustWait = method == ToolsList && peer.PinCount > 0 && revision is null && _subscriptions.IsEmpty;
+        var fromPeer =
+            mustWait || peer.HasFoundPeer || await peer.IsReadyAsync(cancellationToken)
+                ? await AskPeerAsync(request, method, revision, cancellationToken)
+                : null;
+        var response = fromPeer
+            ?? new JsonObject
+            {
+                ["jsonrpc"] = "2.0",
+                ["id"] = request["id"]?.DeepClone(),
+                ["result"] = CreateResult(request, method),
+            };
+        await respond(response);
+        var items = GetItems(response, method);
+        var isFinal = method == "resources/templates/list" || items is null || (fromPeer is not null && IsComplete(method, items));
+        await ReplaceWatcherAsync(method, isFinal ? null : ct => WatchAsync(request, method, revision, items!, ct));
+    }
+
+    /// <summary>Handles <c>subscriptions/listen</c>, without which a client of revision 2026-07-28 receives no notifications.</summary>
+    /// <returns>False if the client has too many subscriptions.</returns>
+    public async Task<bool> SubscribeAsync(JsonNode id, JsonObject? requested)
+    {
+        if (_subscriptions.Count >= MaxSubscriptions)
+        {
+            return false;
+        }
+
+        var accepted = SubscriptionFilters.Where(name => requested?[name]?.GetValueKind() == JsonValueKind.True);
+        var filter = new JsonObject(accepted.Select(name => KeyValuePair.Create(name, (JsonNode?)true)));
+        await notify("notifications/subscriptions/acknowledged", new JsonObject { ["notifications"] = filter.DeepClone(), ["_meta"] = CreateMeta(id) });
+        _subscriptions[id.ToJsonString()] = (id, filter);
+        return true;
+    }
+
+    /// <summary>Ends the subscription with a request ID, if there is one.</summary>
+    public void Unsubscribe(JsonNode id) => _subscriptions.TryRemove(id.ToJsonString(), out _);
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var method in Lists.Keys)
+        {
+            await ReplaceWatcherAsync(method, null);
+        }
+    }
+
+    private static JsonObject CreateMeta(JsonNode subscription) => new() { [SubscriptionMember] = subscription.DeepClone() };
+
+    /// <summary>Creates a provisional result. Pinned tools, prompts and the run's resources are known only to the peer.</summary>
+    private static JsonObject CreateResult(JsonObject request, string method)
+    {
+        var result = new JsonObject
+        {
+            [Lists[method]] = method switch
+            {
+                ToolsList => JsonSerializer.SerializeToNode(BuiltInTools.All.Select(tool => tool.Definition).ToList(), McpJsonUtilities.DefaultOptions),
+                "resources/templates/list" => JsonSerializer.SerializeToNode(
+                    SessionTraceResources.ListTemplates().ResourceTemplates,
+                    McpJsonUtilities.DefaultOptions
+                ),
+                _ => new JsonArray(),
+            },
+        };
+        if (McpForwarder.GetRequestRevision(request) is not null)
+        {
+            (result["ttlMs"], result["cacheScope"], result["resultType"]) = (0, "private", "complete");
+        }
+
+        return result;
+    }
+
+    /// <summary>Returns the items of a response in a fixed order, or null if the response is an error.</summary>
+    private static JsonArray? GetItems(JsonObject? response, string method) =>
+        response?["result"]?[Lists[method]] is JsonArray items
+            ? new JsonArray([.. items.OrderBy(item => item?["name"]?.ToString(), StringComparer.Ordinal).Select(item => item?.DeepClone())])
+            : null;
+
+    private bool IsComplete(string method, JsonArray items) => method != ToolsList || items.Count >= BuiltInTools.All.Count + peer.PinCount;
+
+    /// <summary>Returns the peer's response, or null if the peer is unreachable or too slow.</summary>
+    private async Task<JsonObject?> AskPeerAsync(JsonObject request, string method, string? revision, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(PeerTimeout);
+        try
+        {
+            return await peer.SendAsync(request, method, revision, timeout.Token).LastOrDefaultAsync(timeout.Token) is { } last
+                ? JsonNode.Parse(last) as JsonObject
+                : null;
+        }
+        catch (Exception e)
+            when (e is PeerUnreachableException or JsonException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        {
+            // The next tool call reports why the peer is unreachable.
+            return null;
+        }
+    }
+
+    private async Task ReplaceWatcherAsync(string method, Func<CancellationToken, Task>? watch)
+    {
+        await _watchersLock.WaitAsync();
+        try
+        {
+            if (_watchers.Remove(method, out var old))
+            {
+                using var cancel = old.Cancel;
+                await cancel.CancelAsync();
+                await old.Task;
+            }
+
+            if (watch is not null)
+            {
+                var cancel = new CancellationTokenSource();
+                _watchers[method] = (cancel, watch(cancel.Token));
+            }
+        }
+        finally
+        {
+            _watchersLock.Release();
+        }
+    }
+
+    /// <summary>Polls the peer until its list is complete or differs from the list that the client has. Never starts a stopped peer.</summary>
+    private async Task WatchAsync(JsonObject request, string method, string? revision, JsonArray sent, CancellationToken cancellationToken)
+    {
+        try
+        {
+            for (var interval = InitialPollInterval; ; interval = interval * 1.2 < MaxPollInterval ? interval * 1.2 : MaxPollInterval)
+            {
+                await Task.Delay(interval, cancellationToken);
+                if (
+                    !await peer.IsReadyAsync(cancellationToken)
+                    || GetItems(await AskPeerAsync(request, method, revision, cancellationToken), method) is not { } items
+                )
+                {
+                    continue;
+                }
+
+                if (!JsonNode.DeepEquals(items, sent))
+                {
+                    await NotifyChangedAsync(Lists[method], revision);
+                    return;
+                }
+
+                if (IsComplete(method, items))
+                {
+                    return;
+                }
+            }
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            // The client has requested the list again, or has disconnected.
+        }
+    }
+
+    private async Task NotifyChangedAsync(string list, string? revision)
+    {
+        var method = $"notifications/{list}/list_changed";
+        if (revision is not null)
+        {
+            await notify(method, []);
+        }
+
+        foreach (var (id, _) in _subscriptions.Values.Where(subscription => subscription.Filter.ContainsKey($"{list}ListChanged")))
+        {
+            await notify(method, new JsonObject { ["_meta"] = CreateMeta(id) });
+        }
+    }
+}
