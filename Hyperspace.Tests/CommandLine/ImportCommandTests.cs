@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Transcripts;
@@ -41,10 +42,20 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         foreach (var project in new[] { "webshop", "diary" })
         {
             var folder = _home.CreateSubdirectory($"{project}/.git").Parent!.FullName;
-            var transcript = (await File.ReadAllTextAsync(TranscriptReaderTests.PathOf("codex.jsonl")))
-                .Replace("/home/jane/src/acme-billing", folder.Replace('\\', '/'), StringComparison.Ordinal)
-                .Replace("Call the function", $"Call the function {project.Length}", StringComparison.Ordinal);
-            await File.WriteAllTextAsync(Path.Combine(_home.CreateSubdirectory("codex/archived_sessions").FullName, $"rollout-{project}.jsonl"), transcript);
+            object[] items =
+            [
+                new { type = "UserMessage", message = $"Order from {project}" },
+                CreateMcpCall("1", $"order{project.Length}", "failed"),
+                CreateMcpCall("2", "login", "completed"),
+                CreateMcpCall("3", $"order{project.Length}", "completed"),
+                new { type = "task_complete" },
+            ];
+            await File.WriteAllLinesAsync(
+                Path.Combine(_home.CreateSubdirectory("codex/archived_sessions").FullName, $"rollout-{project}.jsonl"),
+                items
+                    .Select(payload => JsonSerializer.Serialize(new { type = "event_msg", payload }))
+                    .Prepend(JsonSerializer.Serialize(new { type = "session_meta", payload = new { cwd = folder } }))
+            );
         }
 
         await peer.CallAsync("circle.create", new JsonObject { ["name"] = "team" });
@@ -52,11 +63,31 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team", ["folder"] = Path.Combine(_home.FullName, "webshop") });
 
         Assert.Equal(["private diary", "team webshop"], await GetRecipientsAsync());
-        Assert.Equal(["team ", "team webshop"], await GetRecipientsAsync("--audience", "team"));
         Assert.Equal(["public ", "public "], await GetRecipientsAsync("--audience", "public"));
+        Assert.Equal(["team ", "team webshop"], await GetRecipientsAsync("--audience", "team", "--task-type", "Shop Orders", "--yes"));
+        var lessons = await Eventually.PollAsync(
+            async () =>
+                (await peer.CallAsync("lessons.list", new JsonObject { ["taskType"] = "shop-orders" }))["result"]!["lessons"]!
+                    .AsArray()
+                    .Where(lesson => !(bool)lesson!["generated"]!)
+                    .ToList(),
+            found => found.Count >= 2
+        );
+        Assert.Equal(["team ", "team webshop"], lessons.Select(lesson => $"{lesson!["audience"]} {lesson["project"]}").Order(StringComparer.Ordinal));
     }
 
     public void Dispose() => _home.Delete(recursive: true);
+
+    private static object CreateMcpCall(string id, string tool, string status) =>
+        new
+        {
+            type = "McpToolCall",
+            id,
+            server = "shop",
+            tool,
+            status,
+            error = new { message = "The session has expired." },
+        };
 
     private async Task<IEnumerable<string>> GetRecipientsAsync(params string[] options) =>
         JsonNode.Parse(await ImportAsync(["--json", .. options]))!["recipients"]!

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Transcripts;
@@ -11,7 +11,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>The <c>hyperspace learn import</c> command, which extracts runs from agent transcripts and records them after the user confirms.</summary>
-internal static partial class ImportCommand
+internal static class ImportCommand
 {
     private const int PreviewLength = 120;
     private const int MaxRuns = 200;
@@ -28,13 +28,6 @@ internal static partial class ImportCommand
         {
             Description = "The task type for all imported runs (default: derived from the tools that each run used).",
         };
-        taskType.Validators.Add(r =>
-        {
-            if (r.GetValueOrDefault<string?>() is { } given && !TaskTypePattern().IsMatch(given))
-            {
-                r.AddError("--task-type: invalid task type. Use 1 to 64 lowercase letters, digits, dots, underscores and hyphens, such as code-review.");
-            }
-        });
         var limit = new Option<int>("--limit")
         {
             Description = $"The maximum number of runs to import, newest first (1 to {MaxRuns}).",
@@ -175,7 +168,7 @@ internal static partial class ImportCommand
     {
         var parameters = TranscriptRunConverter.ToRecordParameters(
             run,
-            taskType,
+            taskType is null ? null : TaskTypes.Normalize(taskType),
             new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations))
         );
 
@@ -256,7 +249,4 @@ internal static partial class ImportCommand
             ImportPreview.PrintRuns(previews, Print.UnlimitedWidth);
         }
     }
-
-    [GeneratedRegex(@"^(?!.*\.\.)[a-z0-9][a-z0-9._-]{0,63}\z", RegexOptions.CultureInvariant)]
-    private static partial Regex TaskTypePattern();
 }
