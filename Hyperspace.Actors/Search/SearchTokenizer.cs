@@ -31,6 +31,9 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
     public const int MaxTerms = 64;
 
     private const int MaxWordLength = 32;
+
+    // A text with more capitals and no lowercase letter is written in capitals, so capitals do not mark its names.
+    private const int MaxAcronymLetters = 8;
     private const string ChineseStopCharacters = "的了是在我你他她它们這这那和与與吗嗎呢吧不有么麼什";
 
     private static readonly FrozenSet<string> Stopwords = FrozenSet.ToFrozenSet(
@@ -93,7 +96,7 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
     public List<SearchToken> Tokenize(string text)
     {
         text = UnicodeFolding.Fold(text);
-        var (tokens, hasLowercase) = (new List<SearchToken>(), text.Any(char.IsLower));
+        var (tokens, isAllCaps) = (new List<SearchToken>(), !text.Any(char.IsLower) && text.Count(char.IsUpper) > MaxAcronymLetters);
         for (var end = 0; end < text.Length; )
         {
             var (start, script) = (end, GetScript(text[end++]));
@@ -105,7 +108,7 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
             switch (script)
             {
                 case Script.Spaced:
-                    AddWord(tokens, text, start, end, hasLowercase);
+                    AddWord(tokens, text, start, end, isAllCaps);
                     break;
                 case Script.Korean:
                     AddKorean(tokens, text[start..Math.Min(end, start + MaxWordLength)], isAttached: start > 0 && char.IsLetterOrDigit(text[start - 1]));
@@ -122,7 +125,7 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
     /// <summary>Returns the term of a lowercase word.</summary>
     public uint GetTerm(string word) => word.All(IsLatinOrDigit) ? stemmer.Hash(word) : Fnv1a.Hash(word.Replace('ς', 'σ'));
 
-    private void AddWord(List<SearchToken> tokens, string text, int start, int end, bool hasLowercase)
+    private void AddWord(List<SearchToken> tokens, string text, int start, int end, bool isAllCaps)
     {
         var word = text[start..Math.Min(end, start + MaxWordLength)].ToLowerInvariant() + GetLanguageSuffix(text, start, end);
         if (!Stopwords.Contains(word))
@@ -130,7 +133,7 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
             tokens.Add(new SearchToken(GetTerm(word), word));
             AddCamelCaseParts(tokens, text.AsSpan(start..end));
         }
-        else if (hasLowercase && IsName(text, start, end))
+        else if (!isAllCaps && IsName(text, start, end))
         {
             // Hashed in upper case, so that "US" differs from the stem of "use".
             tokens.Add(new SearchToken(Fnv1a.Hash(word.ToUpperInvariant()), word));

@@ -104,8 +104,9 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
     )
     {
         var (found, counted) = (new Dictionary<int, (double Score, double TopicScore)>(), new HashSet<uint>());
-        foreach (var terms in Count == 0 ? [] : query.Terms)
+        foreach (var window in Count == 0 ? [] : query.Windows)
         {
+            var terms = window.OrderBy(token => token.IsPart).DistinctBy(token => token.Term).ToArray();
             var counts = new DocumentCounts(Count, _totalLength, new long[terms.Length]);
             var topics = ScoreWindow(terms, counts);
             foreach (var (number, (score, _)) in SelectBest(isVisible, limit).UnorderedItems)
@@ -117,7 +118,7 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
             }
 
             topics.ForEach(topic => topic.Score = 0);
-            foreach (var (term, frequency) in terms.Zip(counts.DocumentFrequencies).Where(pair => counted.Add(pair.First)))
+            foreach (var (term, frequency) in terms.Select(token => token.Term).Zip(counts.DocumentFrequencies).Where(pair => counted.Add(pair.First)))
             {
                 documentFrequencies[term] = documentFrequencies.GetValueOrDefault(term) + frequency;
             }
@@ -133,14 +134,14 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
     /// Computes the BM25 score of each entry and the score of each tag, and returns the tags that have a score. A tag scores if the query's terms are
     /// concentrated in its entries. This finds a lesson on the right subject that shares few words with the query.
     /// </summary>
-    private List<Topic> ScoreWindow(uint[] terms, DocumentCounts counts)
+    private List<Topic> ScoreWindow(SearchToken[] terms, DocumentCounts counts)
     {
         var (scored, matched) = (new List<Topic>(), new List<Topic>());
         var topics = CollectionsMarshal.AsSpan(_topics);
         _scores.Begin(_entries.Count);
         for (var term = 0; term < terms.Length; term++)
         {
-            foreach (var segment in _postings.GetPostings(terms[term]))
+            foreach (var segment in _postings.GetPostings(terms[term].Term))
             {
                 foreach (var posting in segment.AsSpan())
                 {
@@ -157,9 +158,10 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
 
             var frequency = counts.DocumentFrequencies[term] = _scores.DocumentFrequency;
             _scores.EndTerm(counts, term, CollectionsMarshal.AsSpan(_lengths));
+            var weight = counts.GetIdf(term) * RecallQuery.GetWeightFactor(terms[term]);
             foreach (var topic in matched)
             {
-                topic.Score += counts.GetIdf(term) * Math.Max(0, (topic.Matches / (frequency + 1.0)) - ((double)topic.Size / Count));
+                topic.Score += weight * Math.Max(0, (topic.Matches / (frequency + 1.0)) - ((double)topic.Size / Count));
                 topic.Matches = 0;
             }
 

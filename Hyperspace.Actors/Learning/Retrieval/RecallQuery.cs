@@ -9,6 +9,8 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 public sealed class RecallQuery
 {
     private const int WindowLength = SearchTokenizer.MaxTerms;
+    private const double PartWeight = 0.6;
+    private const double ShortTokenWeight = 0.4;
 
     internal RecallQuery(string text, SearchTokenizer tokenizer)
     {
@@ -28,6 +30,10 @@ public sealed class RecallQuery
     public IReadOnlyList<uint[]> Terms { get; }
 
     internal IReadOnlyList<SearchToken[]> Windows { get; }
+
+    /// <summary>Returns the factor for a token's weight. Parts of words, single letters and small numbers often match by chance.</summary>
+    internal static double GetWeightFactor(SearchToken token) =>
+        (token.IsPart ? PartWeight : 1) * (token.Word is [< '\u0080'] or [>= '0' and <= '9', >= '0' and <= '9'] ? ShortTokenWeight : 1);
 }
 
 /// <summary>The preferences of a search.</summary>

@@ -13,6 +13,9 @@ public sealed class RecallSearch : IDisposable
     // If a lesson matches significantly, the other lessons with at least this share of the best score are returned with it.
     private const double MinRelativeScore = 0.45;
 
+    // The weight of a tag's score in the rank of its lessons. It does not make a match significant.
+    private const double TopicWeight = 0.75;
+
     // Applies to items with the requested tag, and to lessons about a requested tool.
     private const double PreferredFactor = 1.25;
 
@@ -90,7 +93,7 @@ public sealed class RecallSearch : IDisposable
         var factor = entry.TaskType == options.TaskType || IsAboutTool(entry, options) ? PreferredFactor : 1;
         return new RecallHit(entry, null, entry is LessonEntry ? entry.Text : match.Passage)
         {
-            Score = factor * (match.Score + topicScore),
+            Score = factor * (match.Score + (TopicWeight * topicScore)),
             Significance = factor * match.Significance,
         };
     }

@@ -32,8 +32,7 @@ internal sealed class RelevanceScorer
     private const int MinTextLength = 12;
     private const double LengthNormalization = 0.25;
 
-    private const double PartWeight = 0.6;
-    private const double ShortTokenWeight = 0.4;
+    private const double PhraseWeight = 0.5;
     private const double TagWeight = 1.5;
 
     // By Zipf's law, a word of rank r occurs in about ZipfConstant / r of all short texts.
@@ -62,7 +61,7 @@ internal sealed class RelevanceScorer
             {
                 ref var rarity = ref CollectionsMarshal.GetValueRefOrAddDefault(rarities, token.Word, out var isKnown);
                 rarity = isKnown ? rarity : GetRarity(token.Word, count, documentFrequencies.GetValueOrDefault(token.Term));
-                terms.TryAdd(token.Term, (rarity * (token.IsPart ? PartWeight : 1), token.Parent));
+                terms.TryAdd(token.Term, (rarity * RecallQuery.GetWeightFactor(token), token.Parent));
             }
 
             var weight = terms.Values.Where(term => term.Parent == 0).Sum(term => term.Weight);
@@ -95,7 +94,7 @@ internal sealed class RelevanceScorer
             {
                 var (words, covered) = MatchWords(window, terms, tagTerms);
                 var phrases = words == 0 ? 0 : window.Pairs.Sum(pair => pairs.Contains(pair.Terms) ? pair.Weight : 0);
-                var score = (words + phrases) / lengthNorm / window.Norm;
+                var score = (words + (PhraseWeight * phrases)) / lengthNorm / window.Norm;
                 if (score > best.Score)
                 {
                     var coverage = _windows.Count == 1 ? Math.Min(1, covered / window.Weight) : 0;
@@ -137,14 +136,12 @@ internal sealed class RelevanceScorer
     /// </summary>
     private static double GetRarity(string word, long count, long frequency)
     {
-        var isNumber = word.All(char.IsAsciiDigit);
-        var rank = isNumber
+        var rank = word.All(char.IsAsciiDigit)
             ? 100 * Math.Pow(8, Math.Min(word.Length, 4))
             : TokenCounter.GetRank(" " + word) ?? (char.IsAscii(word[0]) ? null : TokenCounter.GetRank(word)) ?? UnknownWordRank;
         var general = Math.Min(MaxWordShare, ZipfConstant / rank);
         var local = (frequency + (PriorTexts * general)) / (count + PriorTexts);
-        var isShort = isNumber ? word.Length < 3 : word.Length == 1 && char.IsAscii(word[0]);
-        return -Math.Log(general * local) / 2 * (isShort ? ShortTokenWeight : 1);
+        return -Math.Log(general * local) / 2;
     }
 
     private sealed record Window((uint Term, double Weight, uint Parent)[] Terms, ((uint, uint) Terms, double Weight)[] Pairs, double Weight, double Norm);
