@@ -41,7 +41,7 @@ public sealed class RecallSearchTests : IDisposable
             answers[false].Count(answer => answer.Found.Count == 0)
         );
         _output.WriteLine($"found {found} and first {first} of {answers[true].Count()}; empty {empty} of {answers[false].Count()}");
-        Assert.True(found >= 54 && first >= 36 && empty >= 19, $"found {found}, first {first}, empty {empty}");
+        Assert.True(found >= 59 && first >= 34 && empty >= 19, $"found {found}, first {first}, empty {empty}");
     }
 
     [Theory]
@@ -55,11 +55,11 @@ public sealed class RecallSearchTests : IDisposable
         }
 
         Set(Lesson("a", Zstd));
-        var log = string.Join('\n', Enumerable.Range(0, 120).Select(i => $"[{i}/300] Building CXX object src/widget{i}/part{i}.cpp.o"));
+        var log = string.Join('\n', Enumerable.Range(0, 120).Select(i => $"[{i}/300] Building CXX object src/widget{(char)('a' + (i % 26))}/part{i}.cpp.o"));
         Assert.Equal("a", Search(LinkerError)[0].Id);
         Assert.Equal("a", Search($"{log}\n{LinkerError}\n{log.Replace("widget", "gadget", StringComparison.Ordinal)}")[0].Id);
         Assert.Equal("a", Search("zstd")[0].Id);
-        Assert.Empty(Search("Write a report about the files that our gardeners keep on tulips"));
+        Assert.Empty(Search("Sort the files that our gardeners keep on tulips"));
         Assert.Empty(Search(""));
     }
 

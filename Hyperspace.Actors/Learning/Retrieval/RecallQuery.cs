@@ -9,12 +9,13 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 public sealed class RecallQuery
 {
     private const int WindowLength = SearchTokenizer.MaxTerms;
+    private const int MaxSimilarLines = 3;
     private const double PartWeight = 0.6;
     private const double ShortTokenWeight = 0.4;
 
     internal RecallQuery(string text, SearchTokenizer tokenizer)
     {
-        var tokens = tokenizer.Tokenize(string.Join('\n', text.Split('\n').Distinct(StringComparer.Ordinal)));
+        var tokens = tokenizer.Tokenize(RemoveRepeatedLines(text));
         var windows = new List<SearchToken[]>();
         for (var (start, end) = (0, 0); end < tokens.Count; start += WindowLength / 2)
         {
@@ -34,6 +35,15 @@ public sealed class RecallQuery
     /// <summary>Returns the factor for a token's weight. Parts of words, single letters and small numbers often match by chance.</summary>
     internal static double GetWeightFactor(SearchToken token) =>
         (token.IsPart ? PartWeight : 1) * (token.Word is [< '\u0080'] or [>= '0' and <= '9', >= '0' and <= '9'] ? ShortTokenWeight : 1);
+
+    // Logs repeat lines that differ only in counters and timestamps.
+    private static string RemoveRepeatedLines(string text)
+    {
+        var counts = new Dictionary<string, int>(StringComparer.Ordinal);
+        return string.Join('\n', text.Split('\n').Where(line => Count(string.Concat(line.Where(char.IsLetter))) <= MaxSimilarLines));
+
+        int Count(string letters) => counts[letters] = counts.GetValueOrDefault(letters) + 1;
+    }
 }
 
 /// <summary>The preferences of a search.</summary>

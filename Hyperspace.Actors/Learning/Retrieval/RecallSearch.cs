@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 public sealed class RecallSearch : IDisposable
 {
     // If a lesson matches significantly, the other lessons with at least this share of the best score are returned with it.
-    private const double MinRelativeScore = 0.45;
+    private const double MinRelativeScore = 0.4;
 
     // The weight of a tag's score in the rank of its lessons. It does not make a match significant.
     private const double TopicWeight = 0.75;

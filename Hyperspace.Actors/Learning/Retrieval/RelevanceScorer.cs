@@ -18,7 +18,7 @@ internal readonly record struct PassageMatch(string Passage, double Score, doubl
 internal sealed class RelevanceScorer
 {
     private const double BaseThreshold = 8;
-    private const double ThresholdPerLogItem = 1.5;
+    private const double ThresholdPerLogItem = 1.4;
 
     // A short query cannot reach the threshold in a large collection, so a text also matches if it contains this share of the query.
     private const double MinCoverage = 0.6;
@@ -26,14 +26,13 @@ internal sealed class RelevanceScorer
     // The score is divided by (query weight / typical weight) ^ exponent.
     private const double TypicalQueryWeight = 80;
     private const double MinQueryWeight = 30;
-    private const double QueryLengthExponent = 0.3;
+    private const double QueryLengthExponent = 0.25;
 
     private const double TypicalTextLength = 17;
     private const int MinTextLength = 12;
     private const double LengthNormalization = 0.25;
 
-    private const double PhraseWeight = 0.5;
-    private const double TagWeight = 1.5;
+    private const double TagWeight = 2;
 
     // By Zipf's law, a word of rank r occurs in about ZipfConstant / r of all short texts.
     private const double ZipfConstant = 20;
@@ -94,7 +93,7 @@ internal sealed class RelevanceScorer
             {
                 var (words, covered) = MatchWords(window, terms, tagTerms);
                 var phrases = words == 0 ? 0 : window.Pairs.Sum(pair => pairs.Contains(pair.Terms) ? pair.Weight : 0);
-                var score = (words + (PhraseWeight * phrases)) / lengthNorm / window.Norm;
+                var score = (words + phrases) / lengthNorm / window.Norm;
                 if (score > best.Score)
                 {
                     var coverage = _windows.Count == 1 ? Math.Min(1, covered / window.Weight) : 0;
