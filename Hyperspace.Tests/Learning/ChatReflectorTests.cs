@@ -32,7 +32,7 @@ public class ChatReflectorTests
             [("id1", BulletEffect.Helpful), ("id2", BulletEffect.Harmful), ("id3", BulletEffect.Neutral)],
             reflection.Tags.Select(tag => (tag.BulletId, tag.Effect))
         );
-        Assert.Equal([new Insight("strategies", "Ask for one page at a time.", null)], reflection.Insights);
+        Assert.Equal([new Insight("strategies", "Ask for one page at a time.")], reflection.Insights);
 
         var request = Assert.Single(stub.Requests);
         Assert.Equal(wire == ModelWire.OpenAI ? "/v1/chat/completions" : "/api/chat", request.Path);

@@ -37,7 +37,7 @@ public class LessonLifeCycleTests
     {
         var id = _ada.Add("Ask\r\n  twice.");
         _ada.Add("Ask twice.");
-        _bob.Add("ask twice");
+        _bob.Add("ASK twice");
         _bob.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
         _ada.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
         _admin.Run(new LessonCommands.Rate(Tag, id, IsHelpful: false));
@@ -163,7 +163,7 @@ public class LessonLifeCycleTests
         RecordContrast(2, "search");
         var (first, second) = (_bob.Playbook.Visible[0], _bob.Playbook.Visible[1]);
         _bob.Run(new LessonCommands.Rate(Tag, first.Id, IsHelpful: false));
-        Assert.True(_ada.Playbook.Find(first.Id) is { IsGenerated: true, Ratings: [{ Wrong: 1 }] });
+        Assert.True(_ada.Playbook.Find(first.Id) is { IsGenerated: true, Tools: [{ Id: "peer/fetch" or "peer/search" }], Ratings: [{ Wrong: 1 }] });
 
         _bob.Add("Omit the mode.", first.Id);
         _bob.Run(new LessonCommands.Delete(Tag, second.Id));

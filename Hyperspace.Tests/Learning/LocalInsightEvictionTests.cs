@@ -3,6 +3,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Learning.Trajectories;
 
@@ -55,7 +56,7 @@ public class LocalInsightEvictionTests
         state = Enumerable.Range(0, Limit).Aggregate(state, (s, i) => Learn(s, $"Advice {i}.", BulletEffect.Helpful));
         Assert.Null(state.FindLocalRecord(IdOf("Guess.")));
 
-        Assert.Empty(state.Reflect(Runs.TaskType, Reflected("Guess.", null), null, Read(state)));
+        Assert.Null(Update(state, "Guess.", null));
         for (var i = 1; i <= 3; i++)
         {
             Assert.DoesNotContain(Read(state).Visible, bullet => bullet.Text == "Guess.");
@@ -91,8 +92,7 @@ public class LocalInsightEvictionTests
         return SignAndMerge(state, state.Prune(Runs.TaskType, Read(state))!);
     }
 
-    private PlaybookState Learn(PlaybookState state, string text, BulletEffect? effect) =>
-        SignAndMerge(state, Assert.Single(state.Reflect(Runs.TaskType, Reflected(text, effect), null, Read(state))));
+    private PlaybookState Learn(PlaybookState state, string text, BulletEffect? effect) => SignAndMerge(state, Update(state, text, effect)!);
 
     private PlaybookState Credit(PlaybookState state, string text, BulletEffect effect) =>
         SignAndMerge(state, Assert.Single(state.Reflect(Runs.TaskType, new Reflection([new BulletTag(IdOf(text), effect)], []), null, Read(state))));
@@ -100,7 +100,8 @@ public class LocalInsightEvictionTests
     private PlaybookState SignAndMerge(PlaybookState state, PlaybookDelta delta) =>
         Merge(state, Runs.Seal(Self, EnvelopeTypes.PlaybookDelta, delta, ++_serial));
 
-    private static Reflection Reflected(string text, BulletEffect? effect) => new([], [new Insight(PlaybookSections.Insights, text, effect)]);
+    private static PlaybookDelta? Update(PlaybookState state, string text, BulletEffect? effect) =>
+        state.Update(Runs.TaskType, new BulletCount { Section = PlaybookSections.Insights, Text = text }, effect, null, Read(state), Audience.Public);
 
     private static PlaybookState Merge(PlaybookState state, SignedEnvelope envelope) => state.Merge(envelope, Runs.TaskType, out _);
 

@@ -52,12 +52,7 @@ public class PlaybookBoundsTests
         var texts = Enumerable
             .Range(0, PlaybookRules.MaxInsights)
             .Select(i => new string('x', PlaybookRules.MaxTextBytes - 2) + i.ToString("x2", CultureInfo.InvariantCulture));
-        var deltas = state.Reflect(
-            Runs.TaskType,
-            new Reflection([], [.. texts.Select(text => new Insight(new string('s', 32), text, BulletEffect.Helpful))]),
-            null,
-            read
-        );
+        var deltas = state.Reflect(Runs.TaskType, new Reflection([], [.. texts.Select(text => new Insight(new string('s', 32), text))]), null, read);
         Assert.Equal(PlaybookRules.MaxInsights, deltas.Sum(delta => delta.Bullets.Count));
         foreach (var bullet in deltas.SelectMany(delta => delta.Bullets))
         {

@@ -138,7 +138,7 @@ public class PlaybookMergeTests
     public void Bullet_with_only_neutral_uses_is_pruned_after_enough_evidence()
     {
         var self = PlaybookState.Empty(Self(1), PlaybookLimits.Default);
-        var proposed = new Reflection([], [new Insight("strategies", "Look at the sources first.", null)]);
+        var proposed = new Reflection([], [new Insight("strategies", "Look at the sources first.")]);
         self = Merge(self, Runs.Seal(1, EnvelopeTypes.PlaybookDelta, Assert.Single(self.Reflect(Runs.TaskType, proposed, Id(0), Read(self)))));
         var id = Assert.Single(Read(self).Visible).Id;
         Assert.Empty(self.Reflect(Runs.TaskType, proposed, Id(1), Read(self)));
@@ -331,11 +331,7 @@ public class PlaybookMergeTests
         var effects = Enum.GetValues<BulletEffect>();
         return new Reflection(
             [.. seen.All.OrderBy(_ => random.Next()).Take(random.Next(3)).Select(bullet => new BulletTag(bullet.View.Id, effects[random.Next(3)]))],
-            [
-                .. Enumerable
-                    .Range(0, random.Next(2))
-                    .Select(_ => new Insight("insights", Texts[random.Next(Texts.Length)], random.Next(3) == 0 ? null : effects[random.Next(3)])),
-            ]
+            [.. Enumerable.Range(0, random.Next(2)).Select(_ => new Insight("insights", Texts[random.Next(Texts.Length)]))]
         );
     }
 

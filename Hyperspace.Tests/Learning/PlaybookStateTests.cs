@@ -92,13 +92,15 @@ public class PlaybookStateTests
     {
         var run = new string('a', 64);
         var state = PlaybookCuratorState.Empty(Runs.TaskType, Runs.Author(1).PeerId.ToString(), new ContrastReflector());
-        static Reflection Learnt(BulletEffect effect, params string[] texts) => new([], [.. texts.Select(text => new Insight("insights", text, effect))]);
-        var first = Assert.Single(state.Reflect(Learnt(BulletEffect.Helpful, "Use short queries.", "use short queries"), run, Read(state)));
-        Assert.Equal(1UL, Assert.Single(first.Bullets).Helpful);
-        state = state.Add(Runs.Seal(1, Hyperspace.Contracts.EnvelopeTypes.PlaybookDelta, first), out _);
+        var report = new Reflection([], [new Insight("insights", "Use short queries."), new Insight("insights", "use short queries")]);
+        Merge(Assert.Single(state.Reflect(report, null, Read(state))), 0);
+        Reflection Rated(BulletEffect effect) => new([new BulletTag(Read(state).Visible[0].Id, effect)], []);
+        void Merge(Hyperspace.Contracts.Wire.PlaybookDelta delta, int serial) =>
+            state = state.Add(Runs.Seal(1, Hyperspace.Contracts.EnvelopeTypes.PlaybookDelta, delta, serial), out _);
+        Merge(Assert.Single(state.Reflect(Rated(BulletEffect.Helpful), run, Read(state))), 1);
 
-        Assert.Empty(state.Reflect(Learnt(BulletEffect.Helpful, "Use short queries."), run, Read(state)));
-        var second = Assert.Single(Assert.Single(state.Reflect(Learnt(BulletEffect.Harmful, "Use short queries."), new string('b', 64), Read(state))).Bullets);
+        Assert.Empty(state.Reflect(Rated(BulletEffect.Helpful), run, Read(state)));
+        var second = Assert.Single(Assert.Single(state.Reflect(Rated(BulletEffect.Harmful), new string('b', 64), Read(state))).Bullets);
         Assert.Equal((1UL, 1UL, 2), (second.Helpful, second.Harmful, second.Sources.Count));
     }
 

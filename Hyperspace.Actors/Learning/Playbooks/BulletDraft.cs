@@ -25,6 +25,9 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>The lessons, votes, retractions and marks that the draft was built from.</summary>
     public IReadOnlyList<InsightRecord> Records { get; init; } = [];
 
+    /// <summary>The ids of the tools that a generated lesson is about.</summary>
+    public IReadOnlyList<string> DerivedTools { get; init; } = [];
+
     /// <summary>The reports of the lesson, earliest first. Reports that await review are included only if there are no others.</summary>
     public IReadOnlyList<InsightRecord> Proposals { get; set; } = [];
 
@@ -107,14 +110,16 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
             IsVote = true,
         };
 
-    /// <summary>Returns the tools that the reports list. For each tool, the latest report provides the definition hash.</summary>
+    /// <summary>Returns the tools that the lesson is about. For each tool, the latest report provides the definition hash.</summary>
     public IReadOnlyList<LessonTool> GetTools() =>
         [
             .. Proposals
                 .Reverse()
                 .SelectMany(record => record.Count.Tools)
+                .Select(tool => new LessonTool(tool.Id, tool.DefinitionHash))
+                .Concat(DerivedTools.Select(tool => new LessonTool(tool, "")))
                 .DistinctBy(tool => tool.Id)
-                .Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)),
+                .Take(PlaybookRules.MaxTools),
         ];
 
     /// <summary>Marks the lesson as generated from stored runs, and displays the generated text.</summary>
@@ -137,8 +142,15 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>Records which runs or run analyses the lesson came from.</summary>
     public void AddSources(IEnumerable<BulletSource> sources) => _sources.UnionWith(sources);
 
+    /// <summary>Whether the lesson has any rating or supporting run.</summary>
+    public bool HasEvidence { get; private set; }
+
     /// <summary>Adds to an author's counts of helpful, harmful and neutral outcomes.</summary>
-    public void AddEvidence(string author, BulletEvidence evidence) => _evidence[author] = _evidence.GetValueOrDefault(author).Plus(evidence);
+    public void AddEvidence(string author, BulletEvidence evidence)
+    {
+        _evidence[author] = _evidence.GetValueOrDefault(author).Plus(evidence);
+        HasEvidence |= evidence.Total > 0;
+    }
 
     /// <summary>
     /// Returns how often the lesson was helpful, harmful or neutral, summed over all authors and weighted by trust. Each count is capped at

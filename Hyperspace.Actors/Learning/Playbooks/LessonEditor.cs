@@ -28,7 +28,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         {
             LessonCommands.Add { Replaces: { } id } add => With(id, old => Replace(add, old)),
             LessonCommands.Add add => Add(add),
-            LessonCommands.Rate rate => With(rate.Id, lesson => Rate(playbook.FindDraft(rate.Id)!, rate.IsHelpful)),
+            LessonCommands.Rate rate => With(rate.Id, _ => Rate(playbook.FindDraft(rate.Id)!, rate.IsHelpful)),
             LessonCommands.Delete delete => With(delete.Id, lesson => Delete(lesson)),
             LessonCommands.Publish publish => With(publish.Id, lesson => Publish(lesson, publish.Audience)),
             LessonCommands.Review review => With(review.Id, lesson => Review(lesson.View, review.IsApproved)),
@@ -52,8 +52,9 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
     /// <summary>Returns the changes that retract this peer's old texts whose corrections have passed review since they were written.</summary>
     public IEnumerable<(PlaybookDelta Delta, Audience Audience)> RetractCorrected() =>
         playbook
-            .Records.Where(record => record.Author == state.Self && record.IsProposal && record.Count.Replaces.Count > 0)
-            .Where(record => playbook.FindDraft(record.BulletId) is { Review.IsAccepted: true } draft && draft.Proposals.Contains(record))
+            .Corrections.Where(draft => draft.Review.IsAccepted)
+            .SelectMany(draft => draft.Proposals)
+            .Where(record => record.Author == state.Self)
             .SelectMany(record => record.Count.Replaces.Select(id => (Id: id, record.Envelope.Audience)))
             .Distinct()
             .SelectMany(old => Withdraw(old.Id, old.Audience));
@@ -73,11 +74,10 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
 
         // A correction has a different id than its text alone, so a repeated report has to be matched by text.
         var audience = add.Audience ?? access.GetDefaultAudience(add.Folder);
-        if (playbook.Visible.FirstOrDefault(known => known.Text == lesson.Value.Text && known.Section == lesson.Value.Section) is { } same)
-        {
-            lesson.Value.Replaces.AddRange(playbook.FindDraft(same.Id)!.Replaces);
-        }
-
+        var same = playbook.Corrections.FirstOrDefault(known =>
+            known.Text == lesson.Value.Text && playbook.FindGroup(known.Id) is { IsHidden: false, View.Status: LessonStatus.Active }
+        );
+        lesson.Value.Replaces.AddRange(same?.Replaces ?? []);
         return Report(lesson.Value, [audience], []);
     }
 

@@ -13,17 +13,16 @@ internal static class NearDuplicates
     /// </summary>
     public const int MaxCompared = 512;
 
-    /// <summary>Groups playbook lessons that have nearly the same text. The first lesson of each group provides the group's id and text.</summary>
+    /// <summary>Returns the groups of two or more lessons that have nearly the same text. The first lesson provides a group's id and text.</summary>
     /// <param name="drafts">The bullets to group, which must be distinct.</param>
-    /// <param name="replaced">The ids of the replaced lessons.</param>
     /// <remarks>
     /// Only lessons that trusted authors have rated are compared. This prevents an untrusted author from replacing the text of an established lesson. A
     /// correction is never grouped, because it may differ from the old lesson in a single word.
     /// </remarks>
-    public static IEnumerable<IReadOnlyList<BulletDraft>> Group(IReadOnlyList<BulletDraft> drafts, IReadOnlySet<string> replaced)
+    public static IEnumerable<List<BulletDraft>> Group(IEnumerable<BulletDraft> drafts)
     {
         var comparable = drafts
-            .Where(draft => draft is { IsDerived: false, IsAccepted: true, Replaces.Count: 0 } && !replaced.Contains(draft.Id))
+            .Where(draft => draft is { HasEvidence: true, IsDerived: false, IsAccepted: true, Replaces.Count: 0 })
             .Select(draft => (Draft: draft, Evidence: draft.GetWeightedEvidence()))
             .Where(entry => entry.Evidence.IsProven || entry.Evidence.Neutral > 0)
             .OrderByDescending(entry => entry.Evidence.Helpful + entry.Evidence.Harmful)
@@ -48,9 +47,6 @@ internal static class NearDuplicates
             }
         }
 
-        return groups
-            .Values.SelectMany(bucket => bucket)
-            .Select(group => (IReadOnlyList<BulletDraft>)group.Members)
-            .Concat(drafts.Where(draft => !comparable.Contains(draft)).Select(draft => (IReadOnlyList<BulletDraft>)[draft]));
+        return groups.Values.SelectMany(bucket => bucket).Select(group => group.Members).Where(members => members.Count > 1);
     }
 }

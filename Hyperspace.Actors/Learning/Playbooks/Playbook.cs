@@ -22,11 +22,18 @@ internal sealed class Playbook
 
     private readonly Dictionary<string, BulletDraft> _drafts;
 
-    private Playbook(IReadOnlyList<EvaluatedBullet> all, Dictionary<string, BulletDraft> drafts, AuthorWeights weights) =>
-        (All, _drafts, Weights) = (all, drafts, weights);
+    // The evaluations that depend on other lessons: groups of near-duplicates under the id of each member, and replaced lessons.
+    private readonly Dictionary<string, EvaluatedBullet> _related;
+
+    private Playbook(Dictionary<string, BulletDraft> drafts, Dictionary<string, EvaluatedBullet> related, AuthorWeights weights) =>
+        (_drafts, _related, Weights) = (drafts, related, weights);
 
     /// <summary>All lessons, including hidden ones, best first.</summary>
-    public IReadOnlyList<EvaluatedBullet> All { get; }
+    public IReadOnlyList<EvaluatedBullet> All =>
+        field ??= [.. (from id in _drafts.Keys let bullet = FindGroup(id)! where bullet.View.Id == id select bullet).Order(EvaluatedBullet.BestFirst)];
+
+    /// <summary>The lessons that replace other lessons, including hidden and pending ones.</summary>
+    public IEnumerable<BulletDraft> Corrections => _drafts.Values.Where(draft => draft.Replaces.Count > 0);
 
     /// <summary>The lessons and votes that the playbook was built from.</summary>
     public IEnumerable<InsightRecord> Records => _drafts.Values.SelectMany(draft => draft.Records).Where(record => record.HasText);
@@ -44,9 +51,6 @@ internal sealed class Playbook
                 view.Status == LessonStatus.Active || (view is { Status: LessonStatus.Pending, IsGenerated: false } && view.Author == Weights.Self)
             ),
         ];
-
-    private Dictionary<string, EvaluatedBullet> ById =>
-        field ??= All.SelectMany(bullet => bullet.Members, (bullet, id) => KeyValuePair.Create(id, bullet)).ToDictionary(StringComparer.Ordinal);
 
     /// <summary>Builds the playbook.</summary>
     /// <param name="taskType">The task type.</param>
@@ -87,25 +91,29 @@ internal sealed class Playbook
         }
 
         var replacements = review is null ? [] : FindReplacements(drafts);
-        var all = NearDuplicates
-            .Group([.. drafts.Values], replacements.Keys.ToHashSet())
-            .Select(group => group is [var single] ? single.Evaluated : BulletPruning.Evaluate(group, weights))
-            .Select(bullet =>
-                replacements.TryGetValue(bullet.View.Id, out var replacement)
-                    ? bullet with
-                    {
-                        View = bullet.View with { Status = LessonStatus.Replaced, ReplacedBy = replacement },
-                    }
-                    : bullet
-            );
-        return new Playbook([.. all.Order(EvaluatedBullet.BestFirst)], drafts, weights);
+        var related = new Dictionary<string, EvaluatedBullet>(StringComparer.Ordinal);
+        foreach (var (id, replacement) in replacements)
+        {
+            if (drafts.GetValueOrDefault(id)?.Evaluated is { } bullet)
+            {
+                related[id] = bullet with { View = bullet.View with { Status = LessonStatus.Replaced, ReplacedBy = replacement } };
+            }
+        }
+
+        foreach (var group in NearDuplicates.Group(drafts.Values.Where(draft => !replacements.ContainsKey(draft.Id))))
+        {
+            var bullet = BulletPruning.Evaluate(group, weights);
+            group.ForEach(draft => related[draft.Id] = bullet);
+        }
+
+        return new Playbook(drafts, related, weights);
     }
 
     /// <summary>Returns the records and the exact text of a lesson, even if the lesson is hidden. Returns null if the lesson is unknown.</summary>
     public BulletDraft? FindDraft(string bulletId) => _drafts.GetValueOrDefault(bulletId);
 
     /// <summary>Returns the group of nearly identical lessons that contains a lesson, or null if the id is unknown.</summary>
-    public EvaluatedBullet? FindGroup(string bulletId) => ById.GetValueOrDefault(bulletId);
+    public EvaluatedBullet? FindGroup(string bulletId) => _related.GetValueOrDefault(bulletId) ?? FindDraft(bulletId)?.Evaluated;
 
     /// <summary>
     /// Returns the lesson with the given id, or null if the id is unknown. If the lesson was grouped with nearly identical lessons, returns the lesson that
@@ -149,6 +157,7 @@ internal sealed class Playbook
         var draft = new BulletDraft(id, derived.Count > 0 ? derived[0].Section : proposals[0].Record.Count.Section, weights)
         {
             Records = records,
+            DerivedTools = [.. derived.SelectMany(bullet => bullet.ToolIds)],
             Tombstones = tombstones,
         };
         foreach (var bullet in derived)
@@ -186,7 +195,12 @@ internal sealed class Playbook
 
         foreach (var record in records.Where(record => record.HasText))
         {
-            draft.AddSpelling(record.Count.Text, record.Author);
+            // Case can matter, so a later trusted record must not respell a lesson without review. It has to replace the lesson.
+            if (review is null || ReferenceEquals(record, draft.Proposals.ElementAtOrDefault(0)))
+            {
+                draft.AddSpelling(record.Count.Text, record.Author);
+            }
+
             draft.AddEvidence(record.Author, record.Evidence);
             draft.AddSources(record.Sources.Select(source => new BulletSource(source, record.Author)));
         }

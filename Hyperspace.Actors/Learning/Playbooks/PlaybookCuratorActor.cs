@@ -349,11 +349,17 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             .ToList();
         foreach (var envelope in changes)
         {
-            PersistEnvelope(
-                envelope,
-                () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)),
-                ReferenceEquals(envelope, changes[^1]) ? reflected : null
-            );
+            Persist(LearningJournal.ToEvent(envelope, ReferenceEquals(envelope, changes[^1]) ? reflected : null), e =>
+            {
+                Apply(e);
+                if (ReferenceEquals(envelope, changes[^1]))
+                {
+                    OnStateChanged();
+                    SaveSnapshotIfDue();
+                }
+
+                Context.Parent.Tell(new TrajectoryMessages.Publish(envelope));
+            });
         }
 
         // Runs after the pending events are persisted, or immediately if there are none.
@@ -378,25 +384,6 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         }
 
         return SignedEnvelope.Seal(keys, EnvelopeTypes.PlaybookDelta, delta.ToByteArray(), time, audience: audience, slot: slot);
-    }
-
-    /// <summary>Persists the envelope if it changes the state, then invokes the callback.</summary>
-    private void PersistEnvelope(SignedEnvelope envelope, Action onCompleted, ByteString? reflected = null)
-    {
-        if (ReferenceEquals(_state.Add(envelope, out _), _state))
-        {
-            onCompleted();
-            return;
-        }
-
-        Persist(LearningJournal.ToEvent(envelope, reflected), e =>
-        {
-            Apply(e);
-            OnStateChanged();
-            SaveSnapshotIfDue();
-
-            onCompleted();
-        });
     }
 
     private void SaveSnapshotIfDue()

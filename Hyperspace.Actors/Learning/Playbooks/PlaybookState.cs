@@ -187,7 +187,9 @@ internal sealed class PlaybookState
     /// <param name="audience">The audience whose counters change, or null for the public.</param>
     public IReadOnlyList<PlaybookDelta> Reflect(string taskType, Reflection reflection, string? trajectoryId, Playbook current, Audience? audience = null)
     {
-        var insights = reflection.Insights.Select(insight => (Lesson: new BulletCount { Section = insight.Section, Text = insight.Text }, insight.Effect));
+        var insights = reflection.Insights.Select(insight =>
+            (Lesson: new BulletCount { Section = insight.Section, Text = insight.Text }, Effect: (BulletEffect?)null)
+        );
         var votes =
             from tag in reflection.Tags
             let draft = current.FindDraft(tag.BulletId)

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
@@ -16,7 +17,21 @@ internal sealed record DerivedBullet(
     IReadOnlyCollection<StoredTrajectory> Helpful,
     IReadOnlyCollection<StoredTrajectory> Harmful,
     IReadOnlyCollection<StoredTrajectory> Context
-);
+)
+{
+    /// <summary>The ids under which the supporting runs called the tool.</summary>
+    public IReadOnlyList<string> ToolIds =>
+        field ??= [
+            .. Helpful
+                .SelectMany(RunToolCall.FromRun)
+                .Where(call => call.Tool == Tool && call.Provider.Length > 0)
+                .Where(call => Section != PlaybookSections.Providers || Text.Contains(call.Provider, StringComparison.Ordinal))
+                .Select(call => call.Id.Value)
+                .Distinct()
+                .Order(StringComparer.Ordinal)
+                .Take(PlaybookRules.MaxTools),
+        ];
+}
 
 /// <summary>
 /// Derives playbook lessons (bullets) from runs. An implementation must be a pure function of the set of runs. Peers with the same runs then have the same

@@ -21,8 +21,7 @@ internal sealed record BulletTag(string BulletId, BulletEffect Effect);
 /// <summary>A one-sentence lesson that was drawn from a run.</summary>
 /// <param name="Section">The playbook section for the insight.</param>
 /// <param name="Text">The sentence, which must satisfy <see cref="PlaybookRules.IsValidText"/>.</param>
-/// <param name="Effect">The effect implied by the run's outcome, or null if the insight is only a proposal.</param>
-internal sealed record Insight(string Section, string Text, BulletEffect? Effect);
+internal sealed record Insight(string Section, string Text);
 
 /// <summary>The result of analyzing one run: a rating (tag) for each playbook lesson that the run used, and any new lessons (insights).</summary>
 internal sealed record Reflection(IReadOnlyList<BulletTag> Tags, IReadOnlyList<Insight> Insights)

@@ -84,7 +84,7 @@ internal static class ReflectionResponseParser
             var sentence = PlaybookRules.Sanitize(text);
             if (accepted.Count < MaxInsights && PlaybookSections.FreeTextSections.Contains(section) && PlaybookRules.IsValidText(sentence))
             {
-                accepted.Add(new Insight(section, sentence, Effect: null));
+                accepted.Add(new Insight(section, sentence));
             }
         }
 
