@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Access;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -23,35 +22,24 @@ internal static class MemoryCommand
         var preview = new Option<bool>("--preview") { Description = "Show the data that would leave this peer and its recipients, without storing the note." };
         var (session, tags) = (CreateSessionOption("The session that the note belongs to (default: none)."), CreateTagOption());
         return new Command("store", "Store a note.") { text, shared, audience, preview, session, tags }.WithApiCall(
-            async (parsed, client, ct) =>
-            {
-                var folderDefault =
-                    parsed.GetValue(shared) && parsed.GetValue(audience) is null
-                        ? (await client.CallAsync("circle.getDefault", new JsonObject { ["folder"] = Environment.CurrentDirectory }, ct))![
-                            "audience"
-                        ]!.GetValue<string>()
-                        : null;
-                var stored = await client.CallAsync(
+            (parsed, client, ct) =>
+                client.CallAsync(
                     "memory.store",
                     new JsonObject
                     {
                         ["content"] = parsed.GetValue(text),
-                        ["audience"] = parsed.GetValue(audience) ?? folderDefault,
+                        ["shared"] = parsed.GetValue(shared),
                         ["preview"] = parsed.GetValue(preview),
                         ["sessionId"] = parsed.GetValue(session),
                         ["tags"] = ToJsonArray(parsed.GetValue(tags)),
-                    },
+                    }.WithAudience(parsed.GetValue(audience)),
                     ct
-                );
-                if (folderDefault == PeerDirectoryExtensions.PrivateName)
-                {
-                    stored!["notice"] =
-                        "The note is private, because no default circle is set. To share notes, run 'hyperspace circle create NAME' or pass --audience.";
-                }
-
-                return stored;
-            },
-            stored => Print.Fields(stored!["preview"] ?? stored)
+                ),
+            (parsed, stored) =>
+            {
+                stored!["notice"] = (string?)stored["notice"] is { } notice ? CliErrorTranslator.Translate(parsed, notice) : null;
+                Print.Fields(stored["preview"] ?? stored);
+            }
         );
     }
 
