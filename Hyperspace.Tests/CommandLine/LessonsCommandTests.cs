@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Memory;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>Tests the lesson commands by running the CLI as a child process. The dashboard's test covers lessons from a second peer.</summary>
+/// <summary>Tests the lesson commands by running the CLI as a child process.</summary>
 public sealed class LessonsCommandTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
@@ -29,7 +31,7 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : IClassFixture
     [ThoroughFact]
     public async Task Nothing_becomes_public_without_confirmation()
     {
-        var id = await AddAsync("Pin the SDK version.", "private");
+        var id = (string)(await peer.CallAsync("lessons.add", new JsonObject { ["text"] = "Pin the SDK version." }))["result"]!["id"]!;
         await AssertUnconfirmedAsync("Pin the SDK version.", "lessons", "publish", id);
         await AssertUnconfirmedAsync("Mail [redacted:email] first.", "lessons", "add", "Mail jane@example.org first.", "--audience", "public");
         Assert.Contains("Pin the SDK version.", await RunAsync("lessons", "publish", id, "--preview", "--yes"), StringComparison.Ordinal);
@@ -38,15 +40,33 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : IClassFixture
         await RunAsync("lessons", "publish", id, "--yes");
         await AssertUnconfirmedAsync("Pin the runtime too.", "lessons", "edit", id, "Pin the runtime too.");
         Assert.Equal(["Pin the SDK version."], await ListPublicAsync());
+        await RunAsync("lessons", "edit", id, "Pin the runtime too.", "--yes");
+        Assert.Contains("Pin the runtime too.", await ListPublicAsync());
     }
 
     [ThoroughFact]
-    public async Task Circle_review_is_switched_on_and_a_lesson_is_rejected()
+    public async Task Admin_requires_review_then_approves_one_lesson_and_rejects_another()
     {
-        await peer.CallAsync("circle.create", new JsonObject { ["name"] = "team" });
-        Assert.Contains("now need an admin's approval", await RunAsync("circle", "review", "team", "on"), StringComparison.Ordinal);
-        var id = await AddAsync("Skip the tests.", "team");
-        Assert.StartsWith($"Rejected lesson {id} for the circle 'team'.", await RunAsync("lessons", "reject", id), StringComparison.Ordinal);
+        await using var network = await MemoryNetwork.StartAsync(2);
+        var (admin, member) = (network.Members[0], network.Members[1]);
+        var data = Path.GetDirectoryName(admin.Peer.TokenFile)!;
+        Assert.Contains("need an admin's approval", await RunInAsync(data, "circle", "review", TestCircles.Name, "on"), StringComparison.Ordinal);
+        await Eventually.TrueAsync(async () => (bool)(await member.CallAsync("circle.list"))![0]!["reviewLessons"]!);
+
+        var good = (string)(await member.CallAsync("lessons.add", new { text = "Pin the SDK version." }))!["id"]!;
+        var bad = (string)(await member.CallAsync("lessons.add", new { text = "Skip slow tests." }))!["id"]!;
+        await Eventually.TrueAsync(async () => (int)(await admin.CallAsync("lessons.list", new { status = "pending" }))!["total"]! == 2);
+        await RunInAsync(data, "lessons", "approve", good[..8]);
+        await RunInAsync(data, "lessons", "reject", bad[..8]);
+        var remaining = Assert.Single((await admin.CallAsync("lessons.list"))!["lessons"]!.AsArray())!;
+        Assert.Equal((good, "active"), ((string?)remaining["id"], (string?)remaining["status"]));
+    }
+
+    private static async Task<string> RunInAsync(string data, params string[] arguments)
+    {
+        var result = await Cli.RunAsync(null, [.. arguments, "--data", data]);
+        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
+        return result.Output;
     }
 
     private async Task AssertUnconfirmedAsync(string preview, params string[] arguments)
@@ -57,19 +77,11 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : IClassFixture
         Assert.Contains("Nothing was published. Pass --yes", result.Errors, StringComparison.Ordinal);
     }
 
-    private async Task<string> AddAsync(string text, string audience) =>
-        ((string)(await peer.CallAsync("lessons.add", new JsonObject { ["text"] = text, ["audience"] = audience }))["result"]!["id"]!)[..8];
-
     private async Task<IEnumerable<string>> ListPublicAsync() =>
         (await peer.CallAsync("lessons.list"))["result"]!["lessons"]!
             .AsArray()
             .Where(lesson => (string?)lesson!["audience"] == "public")
             .Select(lesson => (string)lesson!["text"]!);
 
-    private async Task<string> RunAsync(params string[] arguments)
-    {
-        var result = await Cli.RunAsync(null, [.. arguments, "--data", peer.DataDirectory]);
-        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
-        return result.Output;
-    }
+    private Task<string> RunAsync(params string[] arguments) => RunInAsync(peer.DataDirectory, arguments);
 }

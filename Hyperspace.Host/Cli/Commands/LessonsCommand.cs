@@ -135,7 +135,7 @@ internal static class LessonsCommand
                     {
                         ["text"] = parsed.GetValue(text),
                         ["replaces"] = old.Id,
-                        ["tools"] = JsonSerializer.SerializeToNode(old.Tools),
+                        ["audience"] = old.Audience,
                     };
                     return await client.CallAsync("lessons.add", correction, ct);
                 },
