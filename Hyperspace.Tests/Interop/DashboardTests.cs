@@ -43,7 +43,7 @@ public sealed class DashboardTests
     }
 
     [ThoroughFact]
-    public async Task Seller_manages_a_tool_and_a_circle_and_sees_a_sale()
+    public async Task Seller_manages_a_tool_a_circle_and_lessons_and_sees_a_sale()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         Skip.IfNot(folders.Any(f => BrowserNames.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
@@ -60,6 +60,7 @@ public sealed class DashboardTests
               "paid": 0.02,
               "row": ["0.02 USDC", "1", "0.02 USDC"],
               "activity": "+0.02 USDC",
+              "usedBy": "Used by buyer helped 1×",
               "problems": [],
               "price": 0.05
             }

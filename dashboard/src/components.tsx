@@ -110,6 +110,24 @@ export function Form(props: { action: string; danger?: boolean; submit(): Promis
   )
 }
 
+/** The callbacks of a dialog that changes something. */
+export interface DialogProps {
+  onClose(): void
+  onDone(): void
+}
+
+/** A dialog that states the consequence of an action and asks for confirmation. */
+export function Confirm(props: DialogProps & { title: string; action: string; danger?: boolean; subject?: ComponentChildren; submit(): Promise<unknown>; children: string }) {
+  return (
+    <Dialog title={props.title} onClose={props.onClose}>
+      <Form action={props.action} danger={props.danger ?? false} submit={props.submit} onDone={props.onDone} onCancel={props.onClose}>
+        {props.subject}
+        <p>{props.children}</p>
+      </Form>
+    </Dialog>
+  )
+}
+
 export function Field(props: { label: string; hint?: string; children(id: string): ComponentChildren }) {
   const id = useId()
   return (

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { Circle, CircleInvitation, CircleMember } from '../../../sdk/typescript/src/api'
-import { Card, Dialog, Empty, Field, Form, Peer, QueryResult, Status } from '../components'
+import { Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status } from '../components'
 import { refreshNames, useQuery } from '../data'
 import { date } from '../format'
 import { peer } from '../peer'
@@ -8,13 +8,9 @@ import { peer } from '../peer'
 type Change =
   | { kind: 'create' | 'join' | 'trust' }
   | { kind: 'invite' | 'leave'; circle: string }
+  | { kind: 'review'; circle: string; isOn: boolean }
   | { kind: 'promote' | 'remove'; circle: string; member: CircleMember }
   | { kind: 'clear'; peerId: string }
-
-interface DialogProps {
-  onClose(): void
-  onDone(): void
-}
 
 const pollInterval = 3000
 
@@ -99,6 +95,7 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
       note={
         <span class="actions">
           {isAdmin && <button aria-label={`Invite a peer to ${circle.name}`} onClick={() => setChange({ kind: 'invite', circle: circle.name })}>Invite</button>}
+          {isAdmin && <button aria-label={`Lesson review: ${circle.reviewLessons ? 'on' : 'off'}, in ${circle.name}`} onClick={() => setChange({ kind: 'review', circle: circle.name, isOn: !circle.reviewLessons })}>Lesson review: {circle.reviewLessons ? 'on' : 'off'}</button>}
           <button aria-label={`Leave ${circle.name}`} onClick={() => setChange({ kind: 'leave', circle: circle.name })}>Leave</button>
         </span>
       }
@@ -152,6 +149,12 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
       return <Trust {...dialog} />
     case 'invite':
       return <Invite {...dialog} circle={change.circle} />
+    case 'review':
+      return (
+        <Confirm {...dialog} title={`Turn lesson review ${change.isOn ? 'on' : 'off'}?`} action={change.isOn ? 'Turn on' : 'Turn off'} submit={() => peer.circle.configure({ name: change.circle, reviewLessons: change.isOn })}>
+          {change.isOn ? 'A member’s new lesson reaches agents only after an admin approves it.' : 'New lessons reach the members’ agents immediately.'}
+        </Confirm>
+      )
     case 'leave':
       return (
         <Confirm {...dialog} title={`Leave ${change.circle}?`} action="Leave" danger submit={() => peer.circle.leave({ name: change.circle })}>
@@ -177,16 +180,6 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
         </Confirm>
       )
   }
-}
-
-function Confirm(props: DialogProps & { title: string; action: string; danger?: boolean; submit(): Promise<unknown>; children: string }) {
-  return (
-    <Dialog title={props.title} onClose={props.onClose}>
-      <Form action={props.action} danger={props.danger ?? false} submit={props.submit} onDone={props.onDone} onCancel={props.onClose}>
-        <p>{props.children}</p>
-      </Form>
-    </Dialog>
-  )
 }
 
 function Prompt(props: DialogProps & { title: string; action: string; label: string; hint: string; submit(value: string): Promise<unknown> }) {

@@ -1,5 +1,5 @@
 // Usage: node walk.mjs LINK BUYER TOKEN [SCREENSHOTS]
-// Runs a seller's workflow in the dashboard while the peer at BUYER buys a call. Prints the values that the page displayed.
+// Runs a seller's workflow in the dashboard while the peer at BUYER buys a call and shares lessons. Prints the values that the page displayed.
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { findings, launch } from './browser.mjs'
@@ -19,14 +19,17 @@ async function buy(method, params) {
   return result
 }
 
-/** Polls the buyer's discovery until it returns the tool and the predicate matches. */
-async function find(matches) {
+/** Polls until a function returns a truthy value, and returns that value. */
+async function until(description, poll) {
   for (const end = Date.now() + timeoutMs; ; ) {
-    const tool = (await buy('tool.discover', { query: 'shout text' })).find(t => t.name === 'shout' && matches(t))
-    if (tool) return tool
-    if (Date.now() > end) throw new Error('Timed out waiting for the buyer to discover the expected tool.')
+    const value = await poll()
+    if (value) return value
+    if (Date.now() > end) throw new Error(`Timed out waiting for ${description}.`)
   }
 }
+
+const find = matches =>
+  until('the buyer to discover the expected tool', async () => (await buy('tool.discover', { query: 'shout text' })).find(t => t.name === 'shout' && matches(t)))
 
 const program = createServer((_, response) => response.end(JSON.stringify({ text: 'HELLO' })))
 await new Promise(listening => program.listen(0, '127.0.0.1', listening))
@@ -90,8 +93,44 @@ try {
   await page.getByLabel('Kind').selectOption('result')
   await page.getByRole('row', { name: /result buyer shout: a result of \d+ bytes/ }).waitFor()
 
+  // Require review, then approve one of the buyer's lessons and reject the other.
+  const lesson = text => page.getByRole('listitem').filter({ hasText: text })
+  async function act(text, action, fill = () => undefined, submit = action) {
+    await lesson(text).getByRole('button', { name: `${action} lesson` }).click()
+    await fill()
+    await page.getByRole('dialog').getByRole('button', { name: submit, exact: true }).click()
+    await page.getByRole('dialog').waitFor({ state: 'detached' })
+  }
+  await page.getByRole('link', { name: 'Circles' }).click()
+  await page.getByRole('button', { name: 'Lesson review: off, in team' }).click()
+  await page.getByRole('button', { name: 'Turn on' }).click()
+  await until('review to be on at the buyer', async () => (await buy('circle.list', {}))[0].reviewLessons)
+  const good = await buy('lessons.add', { text: 'Put -lzstd after the object files if zstd_compress is undefined.', taskType: 'ci-fix' })
+  await buy('lessons.add', { text: 'Skip the tests when they are slow.' })
+  await page.getByRole('link', { name: 'Lessons' }).click()
+  await page.getByRole('button', { name: '2 awaiting review' }).click()
+  await act('Skip the tests', 'Reject')
+  await act('-lzstd', 'Approve')
+  await page.getByText('No matching lessons').waitFor()
+  await until('the approval to reach the buyer', async () => (await buy('lessons.get', { id: good.id })).status === 'active')
+  await buy('lessons.rate', { id: good.id, rating: 'helpful' })
+
+  // Add, correct and publish a lesson, then find the buyer's lesson by its error message and see who used it.
+  await page.getByLabel('Status').selectOption('active')
+  await page.getByRole('button', { name: 'Add a lesson' }).click()
+  await page.getByRole('textbox', { name: 'Lesson', exact: true }).fill('Deploy on Fridays.')
+  await page.getByLabel('Audience').selectOption('private')
+  await page.getByRole('button', { name: 'Add', exact: true }).click()
+  await act('Deploy on Fridays.', 'Edit', () => page.getByRole('textbox', { name: 'Lesson', exact: true }).fill('Never ship C++ before a weekend.'), 'Save')
+  await lesson('Deploy on Fridays.').waitFor({ state: 'detached' })
+  await act('Never ship C++', 'Publish')
+  await until('the lesson to reach the buyer', async () => (await buy('lessons.list', {})).lessons.some(l => l.text === 'Never ship C++ before a weekend.'))
+  await page.getByLabel('Search lessons').fill('undefined reference to zstd_compress')
+  await page.getByRole('heading', { name: '1 lesson', exact: true }).waitFor()
+  seen.usedBy = (await lesson('-lzstd').locator('small', { hasText: 'Used by' }).innerText()).replace(/\s+/g, ' ')
+
   seen.problems = []
-  for (const view of ['Overview', 'Tools', 'Sessions', 'Tasks', 'Playbooks', 'Memory', 'Circles', 'Shared', 'Health']) {
+  for (const view of ['Overview', 'Tools', 'Sessions', 'Tasks', 'Lessons', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await page.waitForFunction(() => !document.querySelector('.waiting'))
@@ -102,8 +141,13 @@ try {
     }
   }
 
-  // Change the tool's price, then withdraw the tool.
+  // Delete a lesson.
   await page.setViewportSize({ width: 1440, height: 900 })
+  await page.getByRole('link', { name: 'Lessons' }).click()
+  await act('-lzstd', 'Delete')
+  await lesson('-lzstd').waitFor({ state: 'detached' })
+
+  // Change the tool's price, then withdraw the tool.
   await page.getByRole('link', { name: 'Tools' }).click()
   await page.getByRole('button', { name: 'Change the price of shout' }).click()
   await page.getByLabel('USDC per call').fill('0.05')

@@ -1,0 +1,227 @@
+import { useState } from 'preact/hooks'
+import type { Circle, Lesson, LessonsListParams } from '../../../sdk/typescript/src/api'
+import { Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status } from '../components'
+import { useQuery } from '../data'
+import { date, number, toolName } from '../format'
+import { peer } from '../peer'
+
+interface Filter {
+  query: string
+  status: NonNullable<LessonsListParams['status']> | ''
+  taskType: string | null
+  project: string | null
+  offset: number
+}
+
+type Change = { kind: 'add' } | { kind: 'edit' | 'delete' | 'publish' | 'approve' | 'reject'; lesson: Lesson }
+
+const pageSize = 50
+const pollInterval = 3000
+const noFilter: Filter = { query: '', status: '', taskType: null, project: null, offset: 0 }
+
+const shortId = (id: string) => id.slice(0, 8)
+const describeAudience = (audience: string) => (audience === 'private' ? 'this peer only' : audience === 'public' ? 'the public' : `the circle ${audience}`)
+
+async function load({ query, status, ...filter }: Filter): Promise<{ lessons: Lesson[]; total: number }> {
+  if (!query.trim()) return peer.lessons.list({ ...filter, status: status || null, limit: pageSize })
+  const lessons = (await peer.learning.recall({ query, kinds: ['lesson'] })).flatMap(item => item.lesson ?? [])
+  return { lessons, total: lessons.length }
+}
+
+export function Lessons() {
+  const [filter, setFilter] = useState(noFilter)
+  const [change, setChange] = useState<Change>()
+  const page = useQuery(() => load(filter), JSON.stringify(filter), pollInterval)
+  const pending = useQuery(() => peer.lessons.list({ status: 'pending', limit: 1 }), 0, pollInterval)
+  const circles = useQuery(() => peer.circle.list()).data?.filter(circle => circle.role !== 'removed') ?? []
+  const self = useQuery(() => peer.node.info()).data?.peerId
+
+  // A search covers all lessons that agents receive, so a search and a filter exclude each other.
+  const select = (changed: Partial<Filter>) => setFilter({ ...filter, query: '', offset: 0, ...changed })
+  const onClose = () => setChange(undefined)
+  const onDone = () => {
+    onClose()
+    page.refresh()
+    pending.refresh()
+  }
+  return (
+    <>
+      <Card
+        title={page.data ? `${number(page.data.total)} ${page.data.total === 1 ? 'lesson' : 'lessons'}` : 'Lessons'}
+        note={
+          <span class="actions">
+            {!!pending.data?.total && <button onClick={() => setFilter({ ...noFilter, status: 'pending' })}>{number(pending.data.total)} awaiting review</button>}
+            <button class="primary" onClick={() => setChange({ kind: 'add' })}>Add a lesson</button>
+          </span>
+        }
+      >
+        <div class="search" role="search">
+          <input type="search" aria-label="Search lessons" placeholder="Describe a task or paste an error" maxLength={16_384} value={filter.query} onInput={e => setFilter({ ...noFilter, query: e.currentTarget.value })} />
+          <select aria-label="Status" value={filter.status} onChange={e => select({ status: e.currentTarget.value as Filter['status'] })}>
+            <option value="">All statuses</option>
+            <option value="active">Active</option>
+            <option value="pending">Awaiting review</option>
+            <option value="replaced">Replaced</option>
+          </select>
+          {filter.taskType && <button aria-label={`Clear the tag ${filter.taskType}`} onClick={() => select({ taskType: null })}>#{filter.taskType} ×</button>}
+          {filter.project && <button aria-label={`Clear the project ${filter.project}`} onClick={() => select({ project: null })}>{filter.project} ×</button>}
+        </div>
+        <QueryResult of={page}>
+          {({ lessons }) =>
+            lessons.length > 0 ? (
+              <ul class="lessons">
+                {lessons.map(lesson => (
+                  <LessonItem key={lesson.id} lesson={lesson} isOwn={lesson.author === self && !lesson.generated} canReview={circles.some(c => c.name === lesson.audience && c.role === 'admin')} select={select} setChange={setChange} />
+                ))}
+              </ul>
+            ) : JSON.stringify(filter) === JSON.stringify(noFilter) ? (
+              <Empty title="No lessons yet">
+                Your agents record lessons as they work. Run <code>hyperspace mcp install</code> to connect an agent.
+              </Empty>
+            ) : (
+              <Empty title="No matching lessons" />
+            )
+          }
+        </QueryResult>
+        {filter.offset > 0 && <button class="more" onClick={() => select({ offset: filter.offset - pageSize })}>Newer</button>}{' '}
+        {!filter.query.trim() && filter.offset + pageSize < (page.data?.total ?? 0) && <button class="more" onClick={() => select({ offset: filter.offset + pageSize })}>Older</button>}
+      </Card>
+      {change && <ChangeDialog change={change} circles={circles} self={self} onClose={onClose} onDone={onDone} />}
+    </>
+  )
+}
+
+function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean; select(changed: Partial<Filter>): void; setChange(change: Change): void }) {
+  const { lesson, select } = props
+  const action = (kind: Exclude<Change['kind'], 'add'>, label: string) => (
+    <button aria-label={`${label} lesson ${shortId(lesson.id)}`} onClick={() => props.setChange({ kind, lesson })}>{label}</button>
+  )
+  return (
+    <li>
+      <div>
+        <p class={lesson.status === 'replaced' ? 'muted' : ''}>{lesson.text}</p>
+        <small>
+          <code title={lesson.id}>{shortId(lesson.id)}</code>
+          <Peer id={lesson.author} />
+          <time dateTime={lesson.createdAt}>{date(lesson.createdAt)}</time>
+          {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
+          <button class="plain" title="Show this tag’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>
+          {lesson.tools.length > 0 && <span title={lesson.tools.join('\n')}>about {lesson.tools.map(toolName).join(', ')}</span>}
+          {lesson.generated && <span>generated from runs</span>}
+          <Status of={lesson.audience === 'private' || lesson.audience === 'public' ? lesson.audience : `circle ${lesson.audience}`} />
+          {lesson.status === 'pending' && <span class="status warn">awaiting review</span>}
+          {lesson.replacedBy && <Status of={`replaced by ${shortId(lesson.replacedBy)}`} />}
+          {lesson.toolChanged && <span class="status warn">tool changed</span>}
+        </small>
+        {lesson.ratings.length > 0 && (
+          <small>
+            Used by
+            {lesson.ratings.map(({ peerId, helpful, wrong }) => (
+              <span key={peerId}>
+                <Peer id={peerId} />
+                {helpful > 0 && <span class="good"> helped {number(helpful)}×</span>}
+                {wrong > 0 && <span class="bad"> wrong {number(wrong)}×</span>}
+              </span>
+            ))}
+          </small>
+        )}
+      </div>
+      <span class="actions">
+        {lesson.status === 'pending' && props.canReview && <>{action('approve', 'Approve')}{action('reject', 'Reject')}</>}
+        {lesson.status !== 'replaced' && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
+        {lesson.status !== 'replaced' && action('edit', 'Edit')}
+        {action('delete', 'Delete')}
+      </span>
+    </li>
+  )
+}
+
+function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { change: Change; circles: Circle[]; self: string | undefined }) {
+  if (change.kind === 'add') return <Add {...dialog} circles={circles} />
+  const { lesson } = change
+  const { id } = lesson
+  const audience = describeAudience(lesson.audience)
+  const quote = <blockquote>{lesson.text}</blockquote>
+  switch (change.kind) {
+    case 'edit':
+      return <Edit {...dialog} lesson={lesson} />
+    case 'publish':
+      return <Publish {...dialog} lesson={lesson} circles={circles} />
+    case 'delete':
+      return (
+        <Confirm {...dialog} title="Delete the lesson?" action="Delete" danger subject={quote} submit={() => peer.lessons.delete({ id })}>
+          {lesson.author !== self || lesson.generated ? 'The lesson is hidden on this peer only.' : lesson.audience === 'private' ? 'This cannot be undone.' : `The lesson is retracted from ${audience}.`}
+        </Confirm>
+      )
+    case 'approve':
+      return (
+        <Confirm {...dialog} title="Approve the lesson?" action="Approve" subject={quote} submit={() => peer.lessons.review({ id, approve: true })}>
+          {`The agents of ${audience} will receive it.`}
+        </Confirm>
+      )
+    case 'reject':
+      return (
+        <Confirm {...dialog} title="Reject the lesson?" action="Reject" danger subject={quote} submit={() => peer.lessons.review({ id, approve: false })}>
+          {`The agents of ${audience} will not receive it.`}
+        </Confirm>
+      )
+  }
+}
+
+const TextField = (props: { hint: string; value: string; onInput(value: string): void }) => (
+  <Field label="Lesson" hint={props.hint}>
+    {id => <textarea id={id} required autofocus rows={4} maxLength={2048} value={props.value} onInput={e => props.onInput(e.currentTarget.value)} />}
+  </Field>
+)
+
+const AudienceField = (props: { choices: string[]; value: string; onChange(value: string): void }) => (
+  <Field label="Audience" hint={props.value === 'public' ? 'Anyone can read a public lesson and its tag, and keep a copy.' : ''}>
+    {id => (
+      <select id={id} value={props.value} onChange={e => props.onChange(e.currentTarget.value)}>
+        {props.choices.map(choice => <option key={choice} value={choice}>{describeAudience(choice).replace('t', 'T')}</option>)}
+      </select>
+    )}
+  </Field>
+)
+
+function Add({ circles, onClose, onDone }: DialogProps & { circles: Circle[] }) {
+  const [text, setText] = useState('')
+  const [tag, setTag] = useState('')
+  const [audience, setAudience] = useState(circles.find(circle => circle.isDefault)?.name ?? 'private')
+  return (
+    <Dialog title="Add a lesson" onClose={onClose}>
+      <Form action="Add" submit={() => peer.lessons.add({ text, taskType: tag.trim() || null, audience })} onDone={onDone} onCancel={onClose}>
+        <TextField hint="Name the situation or the error, and the fix." value={text} onInput={setText} />
+        <Field label="Tag (optional)">{id => <input id={id} autocomplete="off" maxLength={64} value={tag} onInput={e => setTag(e.currentTarget.value)} />}</Field>
+        <AudienceField choices={['private', ...circles.map(circle => circle.name)]} value={audience} onChange={setAudience} />
+      </Form>
+    </Dialog>
+  )
+}
+
+function Edit({ lesson, onClose, onDone }: DialogProps & { lesson: Lesson }) {
+  const [text, setText] = useState(lesson.text)
+  const submit = async () => text !== lesson.text && peer.lessons.add({ text, replaces: lesson.id, audience: lesson.audience })
+  return (
+    <Dialog title="Edit the lesson" onClose={onClose}>
+      <Form action={lesson.audience === 'public' ? 'Save and publish' : 'Save'} submit={submit} onDone={onDone} onCancel={onClose}>
+        <TextField hint={`The correction replaces the lesson for ${describeAudience(lesson.audience)}.`} value={text} onInput={setText} />
+      </Form>
+    </Dialog>
+  )
+}
+
+function Publish({ lesson, circles, onClose, onDone }: DialogProps & { lesson: Lesson; circles: Circle[] }) {
+  const choices = [...circles.map(circle => circle.name).filter(name => name !== lesson.audience), 'public']
+  const [audience, setAudience] = useState(choices[0]!)
+  return (
+    <Dialog title="Publish the lesson?" onClose={onClose}>
+      <Form action="Publish" submit={() => peer.lessons.publish({ id: lesson.id, audience })} onDone={onDone} onCancel={onClose}>
+        <blockquote>
+          {lesson.text} <small class="muted">{[`#${lesson.taskType}`, ...lesson.tools].join(' ')}</small>
+        </blockquote>
+        <AudienceField choices={choices} value={audience} onChange={setAudience} />
+      </Form>
+    </Dialog>
+  )
+}
