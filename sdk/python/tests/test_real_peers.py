@@ -138,6 +138,12 @@ class RealPeers(unittest.TestCase):
         self.peer.memory.store("Deploy on Tuesdays.", shared=True)
         self.assertEqual(["Deploy on Tuesdays."], [item.summary for item in self.peer.shared.list(kind="note", to="team")])
 
+    def test_lesson_is_recorded_recalled_and_rated(self) -> None:
+        lesson = self.peer.lessons.add("Put -lzstd last if zstd_compress is undefined.", audience="private")
+        item = self.peer.learning.recall("undefined reference to zstd_compress")[0]
+        self.assertEqual(lesson.id, item.id)
+        self.assertEqual(1, self.peer.lessons.rate(item.short_id, "helpful").ratings[0].helpful)
+
     def test_documentation_samples_run(self) -> None:
         self.find("code-review")
         folder = Path(__file__).resolve().parents[1]

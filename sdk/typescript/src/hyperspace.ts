@@ -98,6 +98,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly guard: Api['guard']
   readonly learning: Api['learning']
   readonly ledger: Api['ledger']
+  readonly lessons: Api['lessons']
   readonly matrix: MatrixApi
   readonly memory: Api['memory']
   readonly micropayments: MicropaymentsApi
@@ -125,6 +126,7 @@ export class Hyperspace implements AsyncDisposable {
     this.guard = api.guard
     this.learning = api.learning
     this.ledger = api.ledger
+    this.lessons = api.lessons
     this.memory = api.memory
     this.node = api.node
     this.reputation = api.reputation

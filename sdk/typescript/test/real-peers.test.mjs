@@ -52,6 +52,13 @@ test('a peer joins a circle, and the data that it sends is listed', { skip }, as
   assert.equal(note.summary, 'Deploy on Tuesdays.')
 })
 
+test('a lesson is recorded, recalled and rated', { skip }, async () => {
+  const { id } = await caller.lessons.add({ text: 'Put -lzstd last if zstd_compress is undefined.', audience: 'private' })
+  const [item] = await caller.learning.recall({ query: 'undefined reference to zstd_compress' })
+  assert.equal(item.id, id)
+  assert.equal((await caller.lessons.rate({ id: item.shortId, rating: 'helpful' })).ratings[0].helpful, 1)
+})
+
 test('a worker is paid for a completed task, and a thrown error fails the task', { skip }, async () => {
   const ended = new AbortController()
   const work = async ({ task, data, sessionId }) => {
