@@ -10,6 +10,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Reflectors;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
@@ -78,13 +79,16 @@ public static class LearningExtensions
                         InvalidateCatalog = StartCatalogUpdater(system, registry, resolver, store).Invalidate,
                     };
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
+                    var ranker = new BulletRanker();
+                    system.CloseAfterTermination(ranker.Dispose);
                     var services = new LearningServices(
                         trajectories,
                         options.Learning,
                         new ContrastReflector(),
                         CreateRunReflector(options.Learning, trajectories.Time, system),
                         workingSets,
-                        trust
+                        trust,
+                        ranker
                     );
                     return taskType => ActorProps.Create(() => new TaskTypeActor(taskType, services, registry));
                 },

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Reflectors;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Reputation;
 
@@ -13,11 +14,13 @@ namespace Hyperspace.Actors.Learning;
 /// <param name="RunReflector">The reflector for this peer's individual runs.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
 /// <param name="Trust">The source of the weights that rank strangers' lessons, or null to weight all strangers equally.</param>
+/// <param name="Ranker">Orders the bullets of a context by relevance.</param>
 internal sealed record LearningServices(
     TrajectoryServices Trajectories,
     LearningOptions Options,
     IReflector Reflector,
     IRunReflector RunReflector,
     IActorRef MemoryBudget,
-    ITrust? Trust
+    ITrust? Trust,
+    BulletRanker Ranker
 );

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
@@ -36,6 +37,32 @@ public class ContextActorTests
         var again = await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = context.ContextId });
         Assert.Contains("already been credited", again.Message, StringComparison.Ordinal);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = "ctx_unknown" })).Code);
+    }
+
+    [Fact]
+    public async Task Context_selects_the_lessons_that_match_the_input_and_omits_replaced_and_pending_lessons()
+    {
+        const string Linker = "Put -lzstd after the object files.";
+        const string Proxy = "Unset HTTPS_PROXY when the gradle daemon hangs.";
+        await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
+        var replaced = await AddAsync(new(Runs.TaskType, "Put -lzstd before the object files."));
+        await AddAsync(new(Runs.TaskType, Linker) { Replaces = replaced.Id });
+        await AddAsync(new(Runs.TaskType, Proxy));
+        var best = await AddAsync(new(Runs.TaskType, "Run the formatter first."));
+        await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, best.Id, IsHelpful: true));
+        var circle = peer.Directory.AddCircle("team", "admin");
+        peer.Directory.SetReview((ulong)Runs.Now.AddDays(-1).ToUnixTimeMilliseconds(), "admin");
+        Assert.Equal(LessonStatus.Pending, (await AddAsync(new(Runs.TaskType, "Never link with -lzstd.") { Audience = circle.Audience })).Status);
+
+        Assert.Equal([Linker, best.Text], await SelectAsync("cc -lzstd main.o fails with an undefined reference", 2));
+        Assert.Equal([Proxy, best.Text], await SelectAsync("why does gradle hang?", 2));
+        Assert.Equal([best.Text], await SelectAsync("translate a poem", 1));
+        Assert.Equal([Linker, best.Text, Proxy], (await SelectAsync(null, 8)).Order(StringComparer.Ordinal));
+
+        Task<BulletView> AddAsync(LessonCommands.Add add) => peer.Ask<BulletView>(add);
+
+        async Task<IEnumerable<string>> SelectAsync(string? input, int limit) =>
+            (await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, input, limit))).Bullets.Select(bullet => bullet.Text);
     }
 
     [Fact]

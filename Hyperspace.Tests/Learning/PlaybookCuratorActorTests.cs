@@ -111,7 +111,8 @@ public class PlaybookCuratorActorTests
             new ContrastReflector(),
             new OutcomeReflector(),
             ActorRefs.Nobody,
-            null
+            null,
+            null!
         );
         var reflector = peer.Engine.System.ActorOf(Props.Create(() => new ReflectorActor(services.RunReflector)));
         var curator = parent.ChildActorOf(Props.Create(() => new PlaybookCuratorActor(Runs.TaskType, services, reflector)));

@@ -139,10 +139,11 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         var stable = versions.UsesStable(_state.IssuedCount);
         var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, Playbook.MaxBullets);
         var exemplars = RankExemplars(_rankedRuns, request.Input, run => versions.Allows(run.Id, stable));
-        var fitted = ContextTokenBudget.Fit(fetched.Playbook.Bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);
+        var bullets = _services.Ranker.Order([.. fetched.Playbook.Bullets.Where(bullet => bullet.Status == LessonStatus.Active)], request.Input);
+        var fitted = ContextTokenBudget.Fit(bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);
         var strangers = fetched.Playbook.PublicBullets;
         var untrusted = ContextTokenBudget.Fit(
-            request.IncludesPublic ? strangers : [],
+            request.IncludesPublic ? _services.Ranker.Order(strangers, request.Input) : [],
             [],
             maxBullets,
             request.TokenBudget - fitted.Tokens,
