@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -8,7 +9,7 @@ namespace Hyperspace.Client.Api;
 /// Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the ID, success and cost of each
 /// call to a public tool.
 /// </summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Steps">The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB.</param>
 /// <param name="Reward">The reward of the run. Higher is better.</param>
 /// <param name="Input">The input of the run.</param>
@@ -28,7 +29,7 @@ namespace Hyperspace.Client.Api;
 [Method("selfImproving.recordTrajectory")]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingRecordTrajectory(
-    string TaskType,
+    [Optional, DefaultParameterValue("general")] string TaskType,
     [MaxLength(256)] IReadOnlyList<RunStep> Steps,
     [Range(0.0, 1.0)] double Reward,
     JsonElement? Input = null,
@@ -45,7 +46,7 @@ public sealed record SelfImprovingRecordTrajectory(
 /// <summary>
 /// Previews the data that selfImproving.recordTrajectory would share, without recording anything. Returns the redacted run and a list of the redactions.
 /// </summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Steps">The steps of the run, in the same format as for selfImproving.recordTrajectory.</param>
 /// <param name="Reward">The reward of the run. Higher is better.</param>
 /// <param name="Input">The input of the run.</param>
@@ -62,7 +63,7 @@ public sealed record SelfImprovingRecordTrajectory(
 [Method("selfImproving.preview"), Repeatable]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingPreview(
-    string TaskType,
+    [Optional, DefaultParameterValue("general")] string TaskType,
     [MaxLength(256)] IReadOnlyList<RunStep> Steps,
     [Range(0.0, 1.0)] double Reward,
     JsonElement? Input = null,
@@ -108,33 +109,34 @@ public sealed record RunStep(
 /// Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes
 /// fail.
 /// </summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Limit">The maximum number of goals to return.</param>
 [Method("selfImproving.curriculum"), Repeatable]
-public sealed record SelfImprovingCurriculum(string TaskType, [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<PracticeGoal>>;
+public sealed record SelfImprovingCurriculum(string TaskType = "general", [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<PracticeGoal>>;
 
 /// <summary>Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as untrusted.</summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Input">The task input to find similar runs for.</param>
 /// <param name="Limit">The maximum number of runs to return.</param>
 [Method("selfImproving.query"), Repeatable]
-public sealed record SelfImprovingQuery(string TaskType, JsonElement? Input = null, [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<Run>>;
+public sealed record SelfImprovingQuery(string TaskType = "general", JsonElement? Input = null, [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<Run>>;
 
 /// <summary>
 /// Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true to fetch the complete run from
 /// its author or from a connected peer.
 /// </summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="TrajectoryId">The trajectory ID: 64 lowercase hex digits.</param>
 /// <param name="Full">Whether to fetch the complete run if the stored run is truncated.</param>
 [Method("selfImproving.get"), Repeatable]
-public sealed record SelfImprovingGet(string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false) : IRequest<Run>;
+public sealed record SelfImprovingGet([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false)
+    : IRequest<Run>;
 
 /// <summary>Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights.</summary>
 /// <param name="Outcome">The outcome of the run. It does not rate the insights: call lessons.rate for that.</param>
 /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
 /// <param name="Execution">The run that produced the insights, as a trajectory ID or a free-form description.</param>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Audience">
 /// The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay within that run's audience. Otherwise,
 /// the default is the default circle, or private if there is none.
@@ -156,13 +158,13 @@ public sealed record LearningReflect(
 /// <param name="TaskType">The task type of the run or lesson.</param>
 /// <param name="Id">The run's trajectory ID, or the lesson's bullet ID.</param>
 [Method("learning.retract")]
-public sealed record LearningRetract(string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
+public sealed record LearningRetract([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
 
 /// <summary>
 /// Subscribes this peer to a task type's public runs and lessons. Every peer can see the subscription, which persists across restarts. Circle records arrive
 /// without a subscription.
 /// </summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 [Method("learning.follow"), Repeatable]
 public sealed record LearningFollow(string TaskType) : IRequest<FollowedTaskType>;
 
@@ -175,16 +177,16 @@ public sealed record LearningTaskTypes([MaxLength(2048)] string? Query = null, [
     : IRequest<IReadOnlyList<KnownTaskType>>;
 
 /// <summary>Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers.</summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="IncludePublic">Whether to also return strangers' lessons, in publicBullets.</param>
 [Method("learning.playbook"), Repeatable]
-public sealed record LearningPlaybook(string TaskType, bool IncludePublic = false) : IRequest<PlaybookBullets>;
+public sealed record LearningPlaybook(string TaskType = "general", bool IncludePublic = false) : IRequest<PlaybookBullets>;
 
 /// <summary>
 /// Returns trusted playbook advice, example runs and notes to use in the next run. Pass the returned contextId to
 /// selfImproving.recordTrajectory, so that this peer can learn whether the advice and examples helped.
 /// </summary>
-/// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Input">The input of the next run.</param>
 /// <param name="Limit">The maximum number of bullets to return. The result also contains up to 3 exemplars, or up to 8 if tokenBudget is set.</param>
 /// <param name="TokenBudget">The maximum size of the returned text, in tokens (o200k encoding). If omitted, the size is unlimited.</param>
@@ -197,7 +199,7 @@ public sealed record LearningPlaybook(string TaskType, bool IncludePublic = fals
 /// <param name="PrivateTaskType">Whether includePublic must not subscribe to the task type. Set this if a model chose the name.</param>
 [Method("learning.context"), Repeatable]
 public sealed record LearningContext(
-    string TaskType,
+    string TaskType = "general",
     JsonElement? Input = null,
     [Range(1, 100)] int Limit = 8,
     [Range(1, 1_000_000)] int? TokenBudget = null,

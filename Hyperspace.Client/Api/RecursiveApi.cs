@@ -73,7 +73,7 @@ public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<T
 /// recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered
 /// again.
 /// </summary>
-/// <param name="TaskType">The task type, such as "research": 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="TaskType">The task type, such as "research". Any text is accepted and normalized.</param>
 /// <param name="Description">A description of the work that you offer, written for other agents.</param>
 /// <param name="Price">
 /// The price per task, or 0 for free tasks. If omitted, a new task type is free, and the request is rejected if the task type already has a price on this peer.

@@ -105,16 +105,6 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     [InlineData("bridge.registerMCPServer", """{"url":"stdio:///no/such/command"}""", "BRIDGE_FAILED")]
     [InlineData(
         "selfImproving.recordTrajectory",
-        """{"taskType":"a/b","steps":[{"kind":"tool","name":"t","durationMs":1,"ok":true}],"reward":1}""",
-        "INVALID_PARAMS"
-    )]
-    [InlineData(
-        "selfImproving.recordTrajectory",
-        """{"taskType":"..","steps":[{"kind":"tool","name":"t","durationMs":1,"ok":true}],"reward":1}""",
-        "INVALID_PARAMS"
-    )]
-    [InlineData(
-        "selfImproving.recordTrajectory",
         """{"taskType":"a","steps":[{"kind":"tool","name":"t","durationMs":1,"ok":true}],"reward":1.5}""",
         "INVALID_PARAMS"
     )]

@@ -24,8 +24,6 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN","full":true}""", "NOT_FOUND", "follow the task type")]
     [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"no id"}""", "INVALID_PARAMS", "64 lowercase hex digits")]
     [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN","full":"yes"}""", "INVALID_PARAMS", "full")]
-    [InlineData("selfImproving.get", """{"taskType":"../api","trajectoryId":"RUN"}""", "INVALID_PARAMS", "taskType")]
-    [InlineData("selfImproving.curriculum", """{"taskType":"a b"}""", "INVALID_PARAMS", "taskType")]
     [InlineData("selfImproving.curriculum", """{"taskType":"api","limit":0}""", "INVALID_PARAMS", "limit")]
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[],"reward":1}""", "INVALID_PARAMS", "at least one step")]
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[{"name":"t"}],"reward":2}""", "INVALID_PARAMS", "reward")]
@@ -45,8 +43,10 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("selfImproving.query", """{"taskType":"api","limit":101}""", "INVALID_PARAMS", "limit")]
     [InlineData("learning.context", """{"taskType":"api","tokenBudget":0}""", "INVALID_PARAMS", "tokenBudget")]
     [InlineData("learning.context", """{"taskType":"api","limit":"many"}""", "INVALID_PARAMS", "limit")]
-    [InlineData("learning.playbook", """{"taskType":""}""", "INVALID_PARAMS", "taskType")]
-    [InlineData("learning.follow", """{"taskType":"UPPER"}""", "INVALID_PARAMS", "taskType")]
+    [InlineData("learning.playbook", """{"taskType":7}""", "INVALID_PARAMS", "taskType")]
+    [InlineData("lessons.get", """{"id":"abc"}""", "INVALID_PARAMS", "at least 6 hex digits")]
+    [InlineData("lessons.get", """{"id":"not an id"}""", "INVALID_PARAMS", "at least 6 hex digits")]
+    [InlineData("lessons.get", """{"id":"00000000"}""", "NOT_FOUND", "lessons.list")]
     [InlineData("learning.reflect", """{"execution":"x","outcome":"success","insights":[]}""", "INVALID_PARAMS", "insights")]
     [InlineData("learning.reflect", """{"execution":"x","outcome":"success"}""", "INVALID_PARAMS", "insights")]
     [InlineData("matrix.search", """{}""", "INVALID_PARAMS", "query")]
@@ -96,6 +96,33 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.Equal(1, (await ResultAsync("reputation.get", ("peerId", peer.PeerId)))["weight"]!.GetValue<double>());
         var self = (await peer.CallAsync("reputation.rate", new JsonObject { ["peerId"] = peer.PeerId, ["value"] = 1 }))["error"]!;
         Assert.Contains("cannot rate itself", self["message"]!.GetValue<string>(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Lessons_are_listed_under_their_normalized_tag_as_soon_as_they_are_recorded()
+    {
+        foreach (var (tag, text) in new[] { ("CI Fix", "Pin the compiler."), ("ci/fix", "Clear the cache of the runner."), ("构建", "Use one thread.") })
+        {
+            await ResultAsync("learning.reflect", ("taskType", tag), ("outcome", "success"), ("insights", new JsonArray(text)));
+        }
+
+        var all = (await ResultAsync("lessons.list", ("taskType", "ci-fix")))["lessons"]!.AsArray();
+        Assert.Equal(["Clear the cache of the runner.", "Pin the compiler."], all.Select(lesson => (string)lesson!["text"]!).Order(StringComparer.Ordinal));
+        var page = await ResultAsync("lessons.list", ("taskType", "CI FIX"), ("offset", 1), ("status", "active"));
+        Assert.Equal((2, all[1]!.ToJsonString()), ((int)page["total"]!, Assert.Single(page["lessons"]!.AsArray())!.ToJsonString()));
+        Assert.Equal(all[0]!.ToJsonString(), (await ResultAsync("lessons.get", ("id", ((string)all[0]!["id"]!)[..8]))).ToJsonString());
+        Assert.Equal(1, (int)(await ResultAsync("lessons.list", ("taskType", "构建")))["total"]!);
+        Assert.Equal(0, (int)(await ResultAsync("lessons.list", ("taskType", "ci-fix"), ("status", "replaced")))["total"]!);
+        Assert.Equal(0, (int)(await ResultAsync("lessons.list", ("taskType", "ci-fix"), ("project", "another")))["total"]!);
+    }
+
+    [Fact]
+    public async Task Run_without_a_task_type_is_recorded_as_general()
+    {
+        var run = Run("", "an untagged run", 1);
+        run.Remove("taskType");
+        var id = (string)(await ResultAsync("selfImproving.recordTrajectory", run))["trajectoryId"]!;
+        Assert.Equal("general", (string)(await ResultAsync("selfImproving.get", ("trajectoryId", id)))["taskType"]!);
     }
 
     [Fact]

@@ -35,6 +35,8 @@ MIXINS = {"micropayments": ("payments", "PayingClientMixin"), "recursive": ("tas
 EXCLUDED = {"gossip.unsubscribe", "recursive.serve"}
 # Positional parameters of the methods that differ from the default, which is the required parameters in API order.
 POSITIONAL = {"matrix.feedback": ["result", "vote"], "tool.discover": ["query"], "micropayments.channel.pay": ["channelId", "amount", "memo"]}
+POSITIONAL.update({f"learning.{name}": ["taskType"] for name in ("context", "playbook", "retract")})
+POSITIONAL.update({f"selfImproving.{name}": ["taskType"] for name in ("curriculum", "get", "preview", "query", "recordTrajectory")})
 
 # Substitutions that turn the async client's source into the sync client's. _sync/io.py is handwritten.
 TO_SYNC = [

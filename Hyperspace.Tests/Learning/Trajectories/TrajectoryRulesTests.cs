@@ -2,6 +2,7 @@ using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Learning.Trajectories;
@@ -24,6 +25,40 @@ public class TrajectoryRulesTests
     [InlineData("ä", false)]
     [InlineData("a\n", false)]
     public void Task_type_must_be_usable_as_a_topic_and_entity_name(string? taskType, bool valid) => Assert.Equal(valid, TrajectoryRules.IsTaskType(taskType));
+
+    [Theory]
+    [InlineData("a_b.c--d-", "a_b.c--d-")]
+    [InlineData("CI Fix", "ci-fix")]
+    [InlineData(" web / research ", "web-research")]
+    [InlineData("../api", "api")]
+    [InlineData("a...b", "a-.b")]
+    [InlineData("?!", "general")]
+    [InlineData("", "general")]
+    [InlineData(null, "general")]
+    public void Tag_is_normalized_to_a_readable_task_type(string? tag, string expected) => Assert.Equal(expected, TaskTypes.Normalize(tag));
+
+    [Fact]
+    public void Non_Latin_and_long_tags_are_normalized_to_distinct_valid_task_types()
+    {
+        string[] tags =
+        [
+            "构建",
+            "部署",
+            "ci 构建",
+            "ci 部署",
+            "сборка",
+            "größe",
+            "𠮷",
+            "é_.é",
+            new('a', 65),
+            new('a', 66),
+            new string('a', 54) + " " + new string('b', 20),
+        ];
+        var names = tags.Select(TaskTypes.Normalize).ToList();
+        Assert.All(names, name => Assert.True(TaskTypes.IsTaskType(name), name));
+        Assert.Distinct(names);
+        Assert.Equal(TaskTypes.Normalize("сборка"), TaskTypes.Normalize("Сборка "));
+    }
 
     [Fact]
     public void Task_type_has_at_most_64_characters()
