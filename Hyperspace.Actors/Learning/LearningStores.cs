@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Learning;
 
@@ -20,4 +21,7 @@ public static class LearningStores
         {
             JournalFormats = [("learning", () => LearningJournal.Format)],
         };
+
+    /// <summary>Deletes the cache of the lesson catalog. Only the leader updates the cache, so a follower's copy would keep retracted text.</summary>
+    public static void DeleteCache(string dataDirectory) => SqliteFile.Delete(Path.Combine(dataDirectory, CatalogCache.FileName));
 }

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Cluster.Election;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Host.Common;
@@ -113,6 +114,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         void OnFollower(ProcessInfo? leader)
         {
             following = replicas?.FollowAsync(database, stopFollowing.Token, cancellationToken) ?? following;
+            LearningStores.DeleteCache(dataDirectory);
             onFollower?.Invoke(leader);
         }
     }

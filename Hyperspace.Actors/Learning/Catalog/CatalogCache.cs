@@ -138,6 +138,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
             IsGenerated = lesson.IsGenerated,
             Status = (int)lesson.Status,
             Ratings = { lesson.Ratings.Select(ToRow) },
+            Confirmations = lesson.Confirmations,
             Aliases = { entry.Aliases },
         };
         if (lesson.LearntAt is { } learntAt)
@@ -187,6 +188,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
                 Audience = new Audience(row.Audience),
                 Project = row.HasProject ? row.Project : null,
                 Tools = row.Tools.Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)).ToArray(),
+                Confirmations = row.Confirmations,
                 IsGenerated = row.IsGenerated,
                 Status = (LessonStatus)row.Status,
                 ReplacedBy = row.HasReplacedBy ? row.ReplacedBy : null,

@@ -13,5 +13,5 @@ public static class CatalogLimits
     public const int MaxRunTextBytes = 2_048;
 
     /// <summary>The maximum time for which a pending update delays reads of the catalog.</summary>
-    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
 }

@@ -1,0 +1,199 @@
+using System.Text;
+using Akka.Actor;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Transport;
+using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Learning.Trajectories;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Learning;
+
+/// <summary>Tests that the catalog follows the real playbooks and runs. The fake clock never ends a wait for the catalog early.</summary>
+public class CatalogFeedTests
+{
+    [Fact]
+    public async Task Local_writes_and_retractions_are_visible_in_the_next_read_and_leave_no_text_in_the_cache()
+    {
+        await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
+        var lesson = await ReflectAsync(peer, "a", "A secret lesson.");
+        await RecordAsync(peer, "b", "a failed run", 0);
+        var run = await RecordAsync(peer, "c", "a secret run", 1);
+        await RecordAsync(peer, "d", "a repeated run", 0.8);
+        await RecordAsync(peer, "d", "A repeated run", 1);
+        Assert.Equal(["A repeated run", "A secret lesson.", "a secret run"], await ReadAsync(peer));
+        Assert.Contains("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
+
+        await peer.Ask<Retracted>(new TrajectoryCommands.Retract("a", lesson));
+        await peer.Ask<Retracted>(new TrajectoryCommands.Retract("c", run));
+        Assert.Equal(["A repeated run"], await ReadAsync(peer));
+        Assert.DoesNotContain("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Restart_activates_only_the_task_types_that_the_cache_does_not_match()
+    {
+        await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
+        var cache = Path.Combine(peer.Engine.Options.DataDirectory, CatalogCache.FileName);
+        await ReflectAsync(peer, "unchanged", "Kept.");
+        await RecordAsync(peer, "runs", "first", 1);
+        var lesson = await ReflectAsync(peer, "lessons", "A secret lesson.");
+        await ReadAsync(peer);
+        await peer.Engine.StopAsync();
+        var outdated = await File.ReadAllBytesAsync(cache);
+
+        // The retraction must be signed later than the lesson.
+        peer.Time.Advance(TimeSpan.FromSeconds(1));
+        await peer.Engine.StartAgainAsync();
+        await RecordAsync(peer, "runs", "second", 1);
+        await peer.Ask<Retracted>(new TrajectoryCommands.Retract("lessons", lesson));
+        await peer.Engine.StopAsync();
+        Assert.DoesNotContain("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
+
+        // A crash leaves the cache behind the journal.
+        await File.WriteAllBytesAsync(cache, outdated);
+        await peer.Engine.StartAgainAsync();
+        Assert.Equal(["Kept.", "first", "second"], await ReadAsync(peer));
+        Assert.DoesNotContain("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
+        Assert.False(await IsActiveAsync(peer, "unchanged"));
+
+        // An unreadable cache is rebuilt like the missing cache of an older version.
+        await peer.Engine.StopAsync();
+        await File.WriteAllTextAsync(cache, new string('x', 8_192));
+        await peer.Engine.StartAgainAsync();
+        Assert.Equal(["Kept.", "first", "second"], await ReadAsync(peer));
+        Assert.True(await IsActiveAsync(peer, "unchanged"));
+    }
+
+    [Fact]
+    public async Task Gossip_for_a_passivated_task_type_is_listed_only_while_its_author_is_trusted()
+    {
+        await using var peer = await LearningPeer.StartAsync(1, options: new LearningOptions { MemoryBudgetBytes = 1 });
+        var (colleague, stranger) = (Runs.Author(2).PeerId.ToString(), Runs.Author(3).PeerId.ToString());
+        peer.Directory.Set(stranger, PeerRelation.Stranger);
+        await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow("a"));
+        await peer.Sent<GossipCommands.Subscribe>();
+        Assert.Empty(await ReadAsync(peer));
+        await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("a"));
+        await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("b"));
+        await Eventually.TrueAsync(async () => !await IsActiveAsync(peer, "a"));
+
+        peer.Deliver(Topics.Trajectories("a"), Runs.Delta(2, "A colleague's lesson.", 1, 0, 0, "a").Bytes);
+        await Eventually.PollAsync(() => ReadAsync(peer), texts => texts is ["A colleague's lesson."]);
+        peer.Deliver(Topics.Trajectories("a"), Runs.Sealed(3, 1.0, "a stranger's run", 0, "a").Bytes);
+        peer.Deliver(Topics.Trajectories("a"), Runs.Sealed(2, 1.0, "a colleague's run", 0, "a").Bytes);
+        await Eventually.PollAsync(() => peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("a", null, 10)), found => found.Trajectories.Count == 2);
+        Assert.Equal(["A colleague's lesson.", "a colleague's run"], await ReadAsync(peer));
+
+        peer.Directory.Set(colleague, PeerRelation.Blocked);
+        Assert.Empty(await ReadAsync(peer));
+        peer.Directory.Set(stranger, PeerRelation.Trusted);
+        Assert.Equal(["a stranger's run"], await ReadAsync(peer));
+        await peer.Engine.StopAsync();
+        peer.Directory.Set(colleague, PeerRelation.Trusted);
+        peer.Directory.Set(stranger, PeerRelation.Stranger);
+        await peer.Engine.StartAgainAsync();
+        Assert.Equal(["A colleague's lesson.", "a colleague's run"], await ReadAsync(peer));
+    }
+
+    [Fact]
+    public async Task Circle_lessons_and_runs_are_listed_without_a_subscription_and_tool_changes_are_detected()
+    {
+        await using var ada = await CirclePeer.StartAsync("ada");
+        await using var bob = await CirclePeer.StartAsync("bob");
+        await TestCircles.CreateAsync([ada.Api, bob.Api]);
+        await ada.CallAsync(
+            "learning.reflect",
+            new
+            {
+                taskType = "Acme Billing",
+                outcome = "success",
+                insights = new[] { "Ask once." },
+            }
+        );
+        await ada.CallAsync(
+            "selfImproving.recordTrajectory",
+            new
+            {
+                taskType = "refunds",
+                input = "refund an order",
+                steps = new[] { new { name = "t" } },
+                reward = 1,
+            }
+        );
+
+        var page = await Eventually.PollAsync(() => bob.CallAsync("lessons.list"), listed => (int)listed["total"]! == 1);
+        var lesson = page["lessons"]![0]!;
+        Assert.Equal(
+            ["Ask once.", "acme-billing", "ada", TestCircles.Name],
+            ((string[])["text", "taskType", "authorName", "audience"]).Select(name => (string)lesson[name]!)
+        );
+        await Eventually.PollAsync(() => ReadAsync(bob.Get<LessonCatalog>()), texts => texts.Contains("refund an order"));
+
+        var first = await RegisterAsync("Reads.", ["a", "b"]);
+        await Eventually.TrueAsync(() => bob.Get<ToolHashes>().GetCurrent(first.Id) == first.DefinitionHash);
+        Assert.Equal(first, await RegisterAsync("Reads.", ["b", "a"]));
+        Assert.False(ada.Get<ToolHashes>().HasChanged(first));
+        Assert.False(ada.Get<ToolHashes>().HasChanged(first with { Id = $"{ada.Id}/unknown" }));
+        Assert.NotEqual(first, await RegisterAsync("Reads.", ["a"]));
+        await RegisterAsync("Writes.", ["a", "b"]);
+        Assert.True(ada.Get<ToolHashes>().HasChanged(first));
+
+        async Task<LessonTool> RegisterAsync(string description, string[] required)
+        {
+            var provider = new { type = "http", url = "http://127.0.0.1:1/" };
+            var tool = new
+            {
+                name = "ledger",
+                description,
+                inputSchema = new { type = "object", required },
+                provider,
+                audience = TestCircles.Name,
+            };
+            var id = (string)(await ada.CallAsync("tool.register", tool))["toolId"]!;
+            return new LessonTool(id, ada.Get<ToolHashes>().GetCurrent(id));
+        }
+    }
+
+    private static async Task<string> ReflectAsync(LearningPeer peer, string taskType, string text) =>
+        (await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(taskType, null, true, [text]))).Bullets[0].Id;
+
+    private static async Task<string> RecordAsync(LearningPeer peer, string taskType, string input, double reward)
+    {
+        var step = new TrajectoryStepView("action", "think", null, null, null, Amount.MicroUsdc(0), TimeSpan.Zero, true, null);
+        return (await peer.Ask<TrajectoryRecorded>(new TrajectoryCommands.Record(taskType, input, [step], null, reward, null))).TrajectoryId;
+    }
+
+    private static Task<List<string>> ReadAsync(LearningPeer peer) => ReadAsync(peer.Engine.Services.GetRequiredService<LessonCatalog>());
+
+    private static async Task<List<string>> ReadAsync(LessonCatalog catalog)
+    {
+        await catalog.WaitUntilCurrentAsync().WaitAsync(HangGuard.Timeout);
+        return [.. catalog.GetAll().Select(entry => entry.Text).Order(StringComparer.Ordinal)];
+    }
+
+    // The shared-memory file holds no rows, and Windows does not allow reading its locked range.
+    private static string ReadCacheFiles(LearningPeer peer) =>
+        string.Concat(
+            Directory
+                .GetFiles(peer.Engine.Options.DataDirectory, CatalogCache.FileName + "*")
+                .Where(path => !path.EndsWith("-shm", StringComparison.Ordinal))
+                .Select(path =>
+                {
+                    using var file = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite), Encoding.Latin1);
+                    return file.ReadToEnd();
+                })
+        );
+
+    private static async Task<bool> IsActiveAsync(LearningPeer peer, string taskType)
+    {
+        var runs = peer.Engine.System.ActorSelection(peer.Engine.Get<LearningExtensions.TaskTypes>().Path / taskType / "runs");
+        return (await runs.Ask<ActorIdentity>(new Identify(taskType), HangGuard.Timeout)).Subject is not null;
+    }
+}
