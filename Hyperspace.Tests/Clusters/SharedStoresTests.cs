@@ -87,6 +87,17 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
+    public async Task Next_leader_builds_the_lesson_catalog_from_the_database()
+    {
+        var options = await OptionsAsync();
+        await RunAsync(options, api => api.CallAsync("lessons.add", new JsonObject { ["text"] = "Check the tide first." }));
+        var page = await RunAsync(WithNewDataDirectory(options), api =>
+            Eventually.PollAsync(() => api.CallAsync("lessons.list"), listed => (int)listed!["total"]! > 0)
+        );
+        Assert.Equal("Check the tide first.", (string)Assert.Single(page!["lessons"]!.AsArray())!["text"]!);
+    }
+
+    [ThoroughFact]
     public async Task Storage_grants_and_received_settlements_are_available_to_the_next_leader()
     {
         var options = await OptionsAsync();
