@@ -20,7 +20,7 @@ internal interface ICatalogSources
     /// <summary>Returns the last sequence number of every playbook, by task type, without activating a task type.</summary>
     IReadOnlyDictionary<string, long> GetSequenceNumbers();
 
-    /// <summary>Returns a checksum of the trusted runs of one task type, or of each task type if the argument is null, without activating a task type.</summary>
+    /// <summary>Returns a checksum of the trusted runs of a task type, or of each task type if the argument is null. Activates no task type.</summary>
     Task<IReadOnlyDictionary<string, long>> GetRunChecksumsAsync(string? taskType);
 
     /// <summary>Activates a task type and returns its entries.</summary>
