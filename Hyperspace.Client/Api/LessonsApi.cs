@@ -146,7 +146,7 @@ public sealed record PeerRating(string PeerId, string? Name, ulong Helpful, ulon
 /// <param name="CreatedAt">The time at which the item was recorded, by the author's clock.</param>
 /// <param name="Project">The repository that the item comes from, or null if it is unknown.</param>
 /// <param name="OtherProject">Whether the item comes from a different repository than the request's folder.</param>
-/// <param name="Confirmations">The number of near-duplicates that were merged into this item.</param>
+/// <param name="Confirmations">The number of other reports of this item: the same lesson from other peers, and merged near-duplicates.</param>
 /// <param name="Lesson">The details of a lesson, or null for other kinds.</param>
 /// <param name="Run">The run, with shortened values, or null for other kinds.</param>
 public sealed record RecalledItem(

@@ -57,6 +57,9 @@ public class LessonEditingApiTests
 
         await member.CallAsync("lessons.delete", new { id });
         await WaitForAsync(member, "Retry once. active");
+
+        await admin.CallAsync("lessons.add", new { text = "Retry once." });
+        Assert.Equal(1, (int)(await admin.CallAsync("learning.recall", new { query = "retry once" }))[0]!["confirmations"]!);
     }
 
     private static Task<string> WaitForAsync(CirclePeer peer, params string[] expected) =>

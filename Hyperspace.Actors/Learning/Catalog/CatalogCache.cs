@@ -137,6 +137,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
             Tools = { lesson.Tools.Select(tool => new CachedLessonTool { Id = tool.Id, DefinitionHash = tool.DefinitionHash }) },
             IsGenerated = lesson.IsGenerated,
             Status = (int)lesson.Status,
+            Confirmations = lesson.Confirmations,
             Ratings = { lesson.Ratings.Select(ToRow) },
             Confirmations = lesson.Confirmations,
             Aliases = { entry.Aliases },
@@ -191,6 +192,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
                 Confirmations = row.Confirmations,
                 IsGenerated = row.IsGenerated,
                 Status = (LessonStatus)row.Status,
+                Confirmations = row.Confirmations,
                 ReplacedBy = row.HasReplacedBy ? row.ReplacedBy : null,
                 Ratings = row.Ratings.Select(rating => new LessonRating(rating.PeerId, rating.Helpful, rating.Wrong)).ToArray(),
             }

@@ -20,7 +20,7 @@ internal static class RecallRanking
     public static List<RecallHit> Rank(IEnumerable<RecallHit> hits, string? project, DateTimeOffset now, SearchTokenizer tokenizer)
     {
         var merged = new List<(RecallHit Hit, Wording Wording)>();
-        foreach (var hit in Order(hits))
+        foreach (var hit in Order(hits.Select(hit => hit with { Confirmations = (hit.Entry as LessonEntry)?.Lesson.Confirmations ?? 0 })))
         {
             var wording = new Wording(hit.Text, tokenizer);
             var at = merged.FindIndex(other => other.Hit.Entry?.GetType() == hit.Entry?.GetType() && other.Wording.IsDuplicateOf(wording));
@@ -30,7 +30,7 @@ internal static class RecallRanking
             }
             else if (!IsDisputed(hit))
             {
-                merged[at] = (merged[at].Hit with { Confirmations = merged[at].Hit.Confirmations + 1 }, merged[at].Wording);
+                merged[at] = (merged[at].Hit with { Confirmations = merged[at].Hit.Confirmations + hit.Confirmations + 1 }, merged[at].Wording);
             }
         }
 
@@ -49,7 +49,7 @@ internal static class RecallRanking
     {
         var (helpful, wrong) = CountRatings(hit);
         var lesson = (hit.Entry as LessonEntry)?.Lesson;
-        var support = helpful + hit.Confirmations + Math.Max(0, (lesson?.Authors ?? 0) - 1) + ((hit.Entry as RunEntry)?.Reward ?? 0);
+        var support = helpful + hit.Confirmations + ((hit.Entry as RunEntry)?.Reward ?? 0);
         var evidence = (support + 1) / (support + wrong + 2);
         var recency = Math.Pow(0.5, Math.Max(0, (now - hit.CreatedAt) / RecencyHalfLife));
         return (1 + (EvidenceWeight * (evidence - 0.5)) + (RecencyWeight * recency))
