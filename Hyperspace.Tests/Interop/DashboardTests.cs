@@ -60,7 +60,7 @@ public sealed class DashboardTests
               "paid": 0.02,
               "row": ["0.02 USDC", "1", "0.02 USDC"],
               "activity": "+0.02 USDC",
-              "usedBy": "Used by buyer helped 1×",
+              "usedBy": "Used by buyer: helped 1×",
               "problems": [],
               "price": 0.05
             }

@@ -82,7 +82,7 @@ internal static class LessonFormatter
     public static double CountWrong(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Wrong);
 
     private static IEnumerable<string?> DescribeWithAudience(Lesson lesson) =>
-        Describe(lesson).Append(lesson.Audience is "private" or "public" ? lesson.Audience : $"circle {lesson.Audience}");
+        Describe(lesson).Append(lesson.Audience is "private" or "public" or "a former circle" ? lesson.Audience : $"circle {lesson.Audience}");
 
     private static string FormatMatch(RecalledItem item)
     {

@@ -20,7 +20,8 @@ const pollInterval = 3000
 const noFilter: Filter = { query: '', status: '', taskType: null, project: null, offset: 0 }
 
 const shortId = (id: string) => id.slice(0, 8)
-const describeAudience = (audience: string) => (audience === 'private' ? 'this peer only' : audience === 'public' ? 'the public' : `the circle ${audience}`)
+const isCircle = (audience: string) => !['private', 'public', 'a former circle'].includes(audience)
+const describeAudience = (audience: string) => (isCircle(audience) ? `the circle ${audience}` : audience === 'private' ? 'this peer only' : audience === 'public' ? 'the public' : audience)
 
 async function load({ query, status, ...filter }: Filter): Promise<{ lessons: Lesson[]; total: number }> {
   if (!query.trim()) return peer.lessons.list({ ...filter, status: status || null, limit: pageSize })
@@ -108,7 +109,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           <button class="plain" title="Show this tag’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>
           {lesson.tools.length > 0 && <span title={lesson.tools.join('\n')}>about {lesson.tools.map(toolName).join(', ')}</span>}
           {lesson.generated && <span>generated from runs</span>}
-          <Status of={lesson.audience === 'private' || lesson.audience === 'public' ? lesson.audience : `circle ${lesson.audience}`} />
+          <Status of={isCircle(lesson.audience) ? `circle ${lesson.audience}` : lesson.audience} />
           {lesson.status === 'pending' && <span class="status warn">awaiting review</span>}
           {lesson.replacedBy && <Status of={`replaced by ${shortId(lesson.replacedBy)}`} />}
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
@@ -118,7 +119,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
             Used by
             {lesson.ratings.map(({ peerId, helpful, wrong }) => (
               <span key={peerId}>
-                <Peer id={peerId} />
+                <Peer id={peerId} />:
                 {helpful > 0 && <span class="good"> helped {number(helpful)}×</span>}
                 {wrong > 0 && <span class="bad"> wrong {number(wrong)}×</span>}
               </span>
