@@ -52,6 +52,7 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="Audience">The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or private.</param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle and names the project.</param>
+/// <param name="TrajectoryId">The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson.</param>
 [Method("lessons.add"), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(2048)] string Text,
@@ -59,7 +60,8 @@ public sealed record LessonsAdd(
     [MaxLength(64)] string? Replaces = null,
     [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
     [MaxLength(64)] string? Audience = null,
-    [MaxLength(4096)] string? Folder = null
+    [MaxLength(4096)] string? Folder = null,
+    [MaxLength(64), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null
 ) : IRequest<Lesson>;
 
 /// <summary>Reports that a lesson helped or was wrong. The rating goes to the lesson's audience.</summary>

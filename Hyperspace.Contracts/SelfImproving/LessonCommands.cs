@@ -25,6 +25,9 @@ public static class LessonCommands
 
         /// <summary>The name of the repository in which the lesson was learned, or null if it is unknown.</summary>
         public string? Project { get; init; }
+
+        /// <summary>The ID of the run in which the lesson was learned, or null if there is none.</summary>
+        public string? TrajectoryId { get; init; }
     }
 
     /// <summary>Reports that a lesson helped or was wrong. Replies with <see cref="BulletView"/>.</summary>

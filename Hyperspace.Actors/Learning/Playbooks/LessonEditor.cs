@@ -78,7 +78,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
             known.Text == lesson.Value.Text && playbook.FindGroup(known.Id) is { IsHidden: false, View.Status: LessonStatus.Active }
         );
         lesson.Value.Replaces.AddRange(same?.Replaces ?? []);
-        return Report(lesson.Value, [audience], []);
+        return Report(lesson.Value, [audience], [], add.TrajectoryId);
     }
 
     private Reply<LessonEdit> Replace(LessonCommands.Add add, EvaluatedBullet old)
@@ -114,10 +114,15 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         lesson.Value.Replaces.AddRange(old.Members.Union(inherited).Take(PlaybookRules.MaxReplaced));
         var review = new ReviewRules(state.Self, access.Directory.Circles);
         var accepted = audiences.Where(audience => review.FindCircle(state.Self, audience) is null);
-        return Report(lesson.Value, audiences, accepted.SelectMany(audience => old.Members.SelectMany(id => Withdraw(id, audience))));
+        return Report(lesson.Value, audiences, accepted.SelectMany(audience => old.Members.SelectMany(id => Withdraw(id, audience))), add.TrajectoryId);
     }
 
-    private Reply<LessonEdit> Report(BulletCount lesson, List<Audience> audiences, IEnumerable<(PlaybookDelta Delta, Audience Audience)> further)
+    private Reply<LessonEdit> Report(
+        BulletCount lesson,
+        List<Audience> audiences,
+        IEnumerable<(PlaybookDelta Delta, Audience Audience)> further,
+        string? trajectoryId = null
+    )
     {
         var id = PlaybookRules.GetBulletId(taskType, lesson);
         var known = playbook.FindDraft(id);
@@ -131,7 +136,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
                     ErrorCodes.Conflict,
                     "This lesson was pruned because it was rated as wrong. Nothing was recorded. Reword it to say when it applies."
                 )
-            : new LessonEdit(id, [.. audiences.SelectMany(audience => Report(lesson, audience)), .. further]);
+            : new LessonEdit(id, [.. audiences.SelectMany(audience => Report(lesson, audience, trajectoryId)), .. further]);
     }
 
     // The private copy keeps the history on this peer, and keeps the old text replaced if an agent reports it again.

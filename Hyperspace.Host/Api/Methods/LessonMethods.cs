@@ -60,6 +60,7 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
             Tools = [.. toolIds.Select(id => new LessonTool(id, tools.GetCurrent(id)))],
             Audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience),
             Folder = request.Folder,
+            TrajectoryId = request.TrajectoryId,
             Project = old?.Lesson.Project ?? ProjectNames.Find(request.Folder),
         };
         return await AskForLessonAsync(add, cancellationToken);
