@@ -50,6 +50,7 @@ public static class PeerExtensions
         services.AddSingleton<DailyQuotas>();
         services.AddSingleton<PublicTools>();
         services.AddSingleton<ToolHashes>();
+        services.AddSingleton<Tools.Discovery.CachedTools>();
         services.AddSingleton<Learning.Catalog.LessonCatalog>();
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)

@@ -201,6 +201,7 @@ public static class ToolsExtensions
             peers: resolver.GetService<IPeerDirectory>()
         );
         system.CloseAfterTermination(prices.Dispose);
+        resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices);
         var outcomes = new ToolResultCache(PaidOutcomes.For(system));
         var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
         var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, callLog, registry, cluster);
