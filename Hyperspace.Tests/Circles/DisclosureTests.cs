@@ -268,6 +268,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
                 tool switch
                 {
                     "call_tool" => new { tool = theirTool, arguments = new { text = planter.Plant("call_tool@eavesdropper arguments") } },
+                    "remember" => new { replaces = "", forget = "" },
                     "pay" => new { to = stranger.Id, amount = 0.001 },
                     "delegate" => new { agent = worker },
                     _ => new object(),

@@ -61,7 +61,7 @@ public class CircleLearningTests
 
         await using var reader = await ConnectAsync(member);
         await Eventually.PollAsync(RecallAsync, text =>
-            text.Contains("- Ask once. (from laptop0)") && text.Contains("/ledger {\"file\":\"limits.md\"} -> succeeded")
+            text.Contains("(by laptop0") && text.Contains("): Ask once.") && text.Contains("/ledger {\"file\":\"limits.md\"} -> succeeded")
         );
         Assert.Equal(TaskType, Assert.Single(await reader.ListPromptsAsync()).Name);
         foreach (var peer in network.Members)
@@ -97,7 +97,16 @@ public class CircleLearningTests
         // Results are shared after the author opts in, and stay available while the author is offline.
         await author.CallAsync("circle.configure", new { name = TestCircles.Name, shareResults = true });
         await CallAsync(writer, "call_tool", new() { ["tool"] = "ledger", ["arguments"] = new { file = "limits.md" } });
-        report = await CallAsync(writer, "report_outcome", new() { ["task_type"] = TaskType, ["score"] = 1 });
+        report = await CallAsync(
+            writer,
+            "report_outcome",
+            new()
+            {
+                ["task"] = "check the limit",
+                ["task_type"] = TaskType,
+                ["score"] = 1,
+            }
+        );
         Assert.Contains("and the tool results", report, StringComparison.Ordinal);
         await Eventually.PollAsync(RecallAsync, text => text.Contains("credit limit"));
         await network.LeaveAsync(author);
@@ -180,8 +189,8 @@ public class CircleLearningTests
         );
         await using var agent = await ConnectAsync(user);
 
-        var text = await Eventually.PollAsync(RecallAsync, text => text.Contains("Use search;") && text.Contains("Example run"));
-        Assert.StartsWith("  Stranger's tool", Assert.Single(text.Split('\n'), line => line.Contains("PINEAPPLE")), StringComparison.Ordinal);
+        var text = await Eventually.PollAsync(RecallAsync, text => text.Contains("Use search;") && text.Contains("- run "));
+        Assert.StartsWith("    call: Stranger's tool", Assert.Single(text.Split('\n'), line => line.Contains("PINEAPPLE")), StringComparison.Ordinal);
 
         await TestCircles.TrustAsync(user.Api, stranger);
         Assert.DoesNotContain(

@@ -1,10 +1,13 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Tools.Discovery;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>The identity and settings of the agent behind an MCP connection, as supplied in its request headers.</summary>
 /// <param name="Runs">The cache of this peer's agent runs.</param>
 /// <param name="Directory">The user's circles and trust settings.</param>
+/// <param name="Tools">The network tools that this peer knows.</param>
+/// <param name="Lessons">The lessons about network tools.</param>
 /// <param name="RunId">The ID of the run that the calls belong to, or null if each call supplies its own run ID.</param>
 /// <param name="Budget">The total budget of a run, in USDC.</param>
 /// <param name="CallId">The idempotency key of the call. A call that arrives twice is executed and paid once.</param>
@@ -12,6 +15,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed record AgentCaller(
     AgentRunCache Runs,
     IPeerDirectory Directory,
+    CachedTools Tools,
+    ToolLessons Lessons,
     string? RunId,
     decimal Budget = AgentRunCache.DefaultBudget,
     string? CallId = null,

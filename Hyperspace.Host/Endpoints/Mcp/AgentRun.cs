@@ -16,12 +16,18 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="api">The peer's API.</param>
 internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
 {
-    /// <summary>The maximum number of discovered tools that an agent's run caches. The same limit applies separately to cached idempotency keys.</summary>
+    /// <summary>The maximum number of entries in each of a run's caches. A full cache is cleared.</summary>
     private const int MaxCachedEntries = 256;
 
     private readonly SemaphoreSlim _gate = new(1);
     private readonly ConcurrentDictionary<string, Tool> _discoveredTools = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, string> _idempotencyKeys = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, ToolDiscover> _searches = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, long> _checkedVersions = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _shownIds = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _ratedIds = new(StringComparer.Ordinal);
+    private bool _hasTaskBegun;
+    private bool _isTaskKnown;
     private string? _sessionId;
     private int _sessionNumber;
 
@@ -31,11 +37,58 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     /// <summary>The peer's API.</summary>
     public IHyperspaceApi Api => api;
 
-    /// <summary>The agent's most recent description of its task, or null if there is none.</summary>
-    public string? Task { get; set; }
+    /// <summary>The agent's description of its current task, or null if there is none.</summary>
+    public string? Task { get; private set; }
 
-    /// <summary>The task type and context ID that <c>learning.context</c> returned for the current task.</summary>
-    public (string TaskType, string ContextId)? Context { get; set; }
+    /// <summary>Records a <c>recall</c> query. The first query is the task, unless it follows a tool call and so is probably an error message.</summary>
+    public void OnRecall(string query)
+    {
+        BeginTask();
+        (Task, _isTaskKnown) = (_isTaskKnown ? Task : query, true);
+    }
+
+    /// <summary>Records a search for tools and its results. The first search describes the task if <c>recall</c> does not.</summary>
+    public void OnSearch(ToolDiscover search, IEnumerable<Tool> tools)
+    {
+        BeginTask();
+        Task ??= search.Query;
+        foreach (var tool in tools)
+        {
+            AddDiscoveredTool(tool);
+            Put(_searches, tool.Id, search);
+        }
+    }
+
+    /// <summary>Records that a network tool is called.</summary>
+    public void OnCall()
+    {
+        BeginTask();
+        _isTaskKnown = true;
+    }
+
+    /// <summary>Returns the latest search that listed a tool, or null if there is none.</summary>
+    public ToolDiscover? GetSearch(string toolId) => _searches.GetValueOrDefault(toolId);
+
+    /// <summary>Records that lessons were shown to the agent.</summary>
+    public void MarkShown(IEnumerable<string> lessonIds)
+    {
+        foreach (var lessonId in lessonIds)
+        {
+            Put(_shownIds, lessonId, true);
+        }
+    }
+
+    /// <summary>Returns whether a lesson was shown to the agent.</summary>
+    public bool WasShown(string lessonId) => _shownIds.ContainsKey(lessonId);
+
+    /// <summary>Returns the version of the lessons at which the agent had seen all warnings about a tool, or null if there is none.</summary>
+    public long? GetCheckedVersion(string toolId) => _checkedVersions.TryGetValue(toolId, out var version) ? version : null;
+
+    /// <summary>Records that the agent has seen all warnings about a tool.</summary>
+    public void SetCheckedVersion(string toolId, long version) => Put(_checkedVersions, toolId, version);
+
+    /// <summary>Records that the agent rates a lesson. Returns false if it has already rated the lesson for this task.</summary>
+    public bool TryMarkRated(string lessonId) => _ratedIds.Count < MaxCachedEntries && _ratedIds.TryAdd(lessonId, true);
 
     /// <summary>Returns the session ID of the current task, beginning a session if necessary.</summary>
     public async Task<string> GetSessionIdAsync(CancellationToken cancellationToken)
@@ -60,7 +113,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
             if (_sessionId is { } ended)
             {
                 await api.CallAsync(new StateEnd(ended), cancellationToken);
-                (_sessionId, Context, Task) = (null, null, null);
+                (_sessionId, Task, _isTaskKnown, _hasTaskBegun) = (null, null, false, false);
             }
         }
         finally
@@ -70,15 +123,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     }
 
     /// <summary>Caches a tool that was returned to the agent, so that the agent can later refer to the tool by name instead of by its full ID.</summary>
-    public void AddDiscoveredTool(Tool tool)
-    {
-        if (_discoveredTools.Count >= MaxCachedEntries)
-        {
-            _discoveredTools.Clear();
-        }
-
-        _discoveredTools[tool.Id] = tool;
-    }
+    public void AddDiscoveredTool(Tool tool) => Put(_discoveredTools, tool.Id, tool);
 
     /// <summary>Returns the cached tools with the specified name or ID.</summary>
     public IReadOnlyList<Tool> FindDiscoveredTools(string nameOrId) => [.. _discoveredTools.Values.Where(t => t.Id == nameOrId || t.Name == nameOrId)];
@@ -90,18 +135,30 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     public string? GetIdempotencyKey(string call) => _idempotencyKeys.GetValueOrDefault(call);
 
     /// <summary>Stores the idempotency key of a call, for reuse when the call is repeated.</summary>
-    public void StoreIdempotencyKey(string call, string key)
-    {
-        if (_idempotencyKeys.Count >= MaxCachedEntries)
-        {
-            _idempotencyKeys.Clear();
-        }
-
-        _idempotencyKeys[call] = key;
-    }
+    public void StoreIdempotencyKey(string call, string key) => Put(_idempotencyKeys, call, key);
 
     /// <summary>Removes the idempotency key of a call, so that the next identical call is executed as a new call.</summary>
     public void RemoveIdempotencyKey(string call) => _idempotencyKeys.TryRemove(call, out _);
+
+    private static void Put<TValue>(ConcurrentDictionary<string, TValue> cache, string key, TValue value)
+    {
+        if (cache.Count >= MaxCachedEntries)
+        {
+            cache.Clear();
+        }
+
+        cache[key] = value;
+    }
+
+    // Ratings are retained until the next task begins, so that a repeated report does not count them again.
+    private void BeginTask()
+    {
+        if (!_hasTaskBegun)
+        {
+            _hasTaskBegun = true;
+            _ratedIds.Clear();
+        }
+    }
 
     private async Task<string> FindOrBeginSessionAsync(CancellationToken cancellationToken)
     {

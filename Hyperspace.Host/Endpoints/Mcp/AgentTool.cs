@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -62,7 +63,7 @@ internal abstract class AgentTool : McpServerTool
         CallToolResult result;
         try
         {
-            var call = execute(run, JsonSerializer.SerializeToElement(arguments), cancellationToken);
+            var call = execute(run, JsonSerializer.SerializeToElement(arguments, JsonText.Plain), cancellationToken);
             result = await CallProgress.ReportUntilCompleteAsync(request, call, ct => GetProgressMessageAsync(run, ct), cancellationToken);
         }
         catch (HyperspaceException e)
@@ -122,6 +123,9 @@ internal abstract class AgentTool : McpServerTool
         return (TArguments)RequestReader.Read(record, CoerceArguments(record, arguments));
     }
 
+    /// <summary>Returns null for a blank argument. Some clients make every argument mandatory, and models then pass an empty string.</summary>
+    protected static string? NullIfBlank(string? argument) => string.IsNullOrWhiteSpace(argument) ? null : argument.Trim();
+
     /// <summary>Creates a successful text result.</summary>
     protected static CallToolResult TextResult(string text) => new() { Content = [new TextContentBlock { Text = text }] };
 
@@ -152,7 +156,7 @@ internal abstract class AgentTool : McpServerTool
             }
         }
 
-        return JsonSerializer.SerializeToElement(coerced);
+        return JsonSerializer.SerializeToElement(coerced, JsonText.Plain);
     }
 
     private static Tool WithRunArgument(Tool definition)

@@ -2,10 +2,12 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Common;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -19,15 +21,16 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int TimeoutMs = 600_000;
+    private const int MaxErrorBodyLength = 4000;
 
     public static readonly Tool Definition = Define(
         "call_tool",
-        "Call a tool from find_tools, paying its price from the budget. Returns the tool's output.",
+        "Call a tool from find_tools or recall, paying from the budget. Returns its output and cost.",
         """
         {"type":"object","properties":{
-        "tool":{"type":"string","description":"Tool ID (PEER/NAME) or name. Required."},
-        "arguments":{"type":"object","description":"Must match the tool's schema. Required."},
-        "part":{"type":"integer","description":"Part of a long result. Default: 1."}
+        "tool":{"type":"string","description":"ID (PEER/NAME) or name."},
+        "arguments":{"type":"object","description":"Must match the tool's schema."},
+        "part":{"type":"integer","description":"Part of a long result."}
         },"required":["tool","arguments"]}
         """,
         isReadOnly: false
@@ -44,12 +47,50 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var parameters = args.Parameters is { ValueKind: JsonValueKind.String } text
             ? ParseArguments(text.GetString()!)
             : args.Parameters ?? JsonElement.Parse("{}");
-        if (tool is { PerTokens: > 0 })
+        return await CallWithAdviceAsync(run, toolId, () =>
+            tool is { PerTokens: > 0 }
+                ? StreamAsync(run, toolId, parameters, cancellationToken)
+                : CallAsync(run, toolId, parameters, args.Part, cancellationToken)
+        );
+    }
+
+    /// <summary>Makes a call, and adds the lessons about it to the result as a separate block.</summary>
+    /// <param name="run">The run that the call belongs to.</param>
+    /// <param name="toolId">The tool ID, in the form PEER/NAME.</param>
+    /// <param name="call">A function that calls the tool.</param>
+    public async Task<CallToolResult> CallWithAdviceAsync(AgentRun run, string toolId, Func<Task<CallToolResult>> call)
+    {
+        run.OnCall();
+        CallToolResult result;
+        try
         {
-            return await StreamAsync(run, toolId, parameters, cancellationToken);
+            result = await call();
+        }
+        catch (HyperspaceException e) when (e.Code is not (ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired or ErrorCodes.PaymentPending))
+        {
+            result = ErrorResult(ErrorText.Format(e.Code ?? "", e.Message));
         }
 
-        return await CallAsync(run, toolId, parameters, args.Part, cancellationToken);
+        // The result may have been paid for, so neither a cancellation nor a failed lookup may discard it.
+        string text;
+        try
+        {
+            var advice = new CallAdvice(Caller, run, toolId);
+            text = result is { IsError: true, Content: [TextContentBlock error, ..] }
+                ? await advice.DescribeFailureAsync(error.Text, CancellationToken.None)
+                : await advice.DescribeSuccessAsync(CancellationToken.None);
+        }
+        catch (HyperspaceException e)
+        {
+            text = $"The lessons about this tool could not be loaded: {e.Message}";
+        }
+
+        if (text.Length > 0)
+        {
+            result.Content.Add(new TextContentBlock { Text = text });
+        }
+
+        return result;
     }
 
     /// <summary>Calls a tool by its ID.</summary>
@@ -91,7 +132,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             throw ToAgentError(e, isStranger);
         }
 
-        var parts = Split(result.Ok ? result.Content : result.Error ?? "The tool failed without an error message.", isStranger);
+        var parts = Split(result.Ok ? ReadableJson.Unescape(result.Content) : DescribeFailure(result), isStranger);
         var part = Math.Clamp(requestedPart, 1, parts.Count);
 
         // A paid failure may be a response that was lost in transit. Keep the key, so that repeating the call requests that response once more.
@@ -118,6 +159,11 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
                 (isStranger ? StrangerTools.KeepMedia(block) : block)?.Deserialize<ContentBlock>(McpJsonUtilities.DefaultOptions)
                     ?? new TextContentBlock { Text = "An attachment was omitted, because only images and audio are accepted from strangers." }
             );
+        }
+
+        if (part == 1 && (result.Ok || result.Cost > 0))
+        {
+            response.Content.Add(FormatCost(result.Cost));
         }
 
         return response;
@@ -159,8 +205,25 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             return ErrorResult(Split(result.Error ?? "The stream was interrupted.", isStranger)[0]);
         }
 
-        var parts = Split(result.Content ?? "", isStranger);
-        return TextResult(parts.Count == 1 ? parts[0] : $"{parts[0]}\n[truncated: a streamed result has no further parts; request less output from the tool]");
+        var parts = Split(ReadableJson.Unescape(result.Content ?? ""), isStranger);
+        var response = TextResult(
+            parts.Count == 1 ? parts[0] : $"{parts[0]}\n[truncated: a streamed result has no further parts; request less output from the tool]"
+        );
+        response.Content.Add(FormatCost(result.Cost));
+        return response;
+    }
+
+    // The cost is a separate block, so that a result that is JSON can still be parsed.
+    private static TextContentBlock FormatCost(decimal cost) => new() { Text = $"Cost: {cost} USDC." };
+
+    // The error of an HTTP tool has only the status. The reason, which lessons quote, is in the response body.
+    private static string DescribeFailure(ToolResult result)
+    {
+        var error = ErrorText.Parse(result.Error ?? "The tool failed without an error message.");
+        var text = ErrorText.Format(error.Code, ReadableJson.Unescape(error.Message));
+        return error.Message.Contains(result.Content, StringComparison.Ordinal)
+            ? text
+            : $"{text}\n{Truncation.ToLength(ReadableJson.Unescape(result.Content), MaxErrorBodyLength)}";
     }
 
     // Quoting makes text longer, so it precedes the split. A later part may begin in the middle of a line, and needs its own prefix.
@@ -180,7 +243,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
         if (named.All(IsStranger))
         {
-            // The model may know the name from a playbook, or from before the peer restarted.
+            // The model may know the name from a lesson, or from before the peer restarted.
             named = [.. (await run.Api.CallAsync(new ToolDiscover(nameOrId), cancellationToken)).List!.Where(t => t.Name == nameOrId)];
         }
 
@@ -209,7 +272,12 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     private static HyperspaceException ToAgentError(HyperspaceException error, bool isStranger) =>
         error.Code switch
         {
-            ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired => new HyperspaceException(
+            ErrorCodes.PaymentRequired => new HyperspaceException(
+                "The tool has a price that was not quoted yet. Nothing was paid. Call find_tools to get the price, then call the tool again.",
+                error.Code,
+                error
+            ),
+            ErrorCodes.PriceChanged => new HyperspaceException(
                 "The tool's current price differs from the quoted price. Nothing was paid. "
                     + "Call find_tools to get the current price, then call the tool again.",
                 error.Code,
@@ -228,7 +296,10 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     {
         try
         {
-            return JsonSerializer.SerializeToElement(StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("The value is not an object."));
+            return JsonSerializer.SerializeToElement(
+                StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("The value is not an object."),
+                JsonText.Plain
+            );
         }
         catch (JsonException e)
         {

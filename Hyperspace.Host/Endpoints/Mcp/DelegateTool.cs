@@ -5,6 +5,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Common;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -25,10 +26,10 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
 
     public static readonly Tool Definition = Define(
         "delegate",
-        "Hand off a whole task to another agent instead of doing it yourself. Returns the result, or after 45 s a task_id for status.",
+        "Hand off a whole task to another agent. Returns the result, or after 45 s a task_id for status.",
         """
         {"type":"object","properties":{
-        "task":{"type":"string","description":"Task in plain text. Required."},
+        "task":{"type":"string","description":"Plain text."},
         "max_cost":{"type":"number","description":"In USDC. Default: 0.25."},
         "agent":{"type":"string","description":"Task type or full tool ID. Default: best match."}
         },"required":["task"]}
@@ -129,7 +130,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         var session = await run.GetSessionIdAsync(cancellationToken);
         var isId = args.Agent?.Contains('/', StringComparison.Ordinal) == true;
         var request = new RecursiveRun(
-            JsonSerializer.SerializeToElement(args.Task),
+            JsonSerializer.SerializeToElement(args.Task, JsonText.Plain),
             isId ? null : args.Agent,
             isId ? new TaskPlan([new TaskStep("task", Tool: args.Agent, Tries: 1)]) : null,
             session,
@@ -149,10 +150,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         }
     }
 
-    private static string FormatOutput(JsonElement? output) =>
-        output is not { } json ? "The task completed without output."
-        : json.ValueKind == JsonValueKind.String ? json.GetString()!
-        : json.GetRawText();
+    private static string FormatOutput(JsonElement? output) => output is null ? "The task completed without output." : ReadableJson.Format(output);
 
     private sealed record Arguments(string Task, [property: JsonPropertyName("max_cost")] decimal? MaxCost = null, string? Agent = null);
 }

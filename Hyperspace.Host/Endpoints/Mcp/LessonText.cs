@@ -17,22 +17,40 @@ internal static class LessonText
     private const int ShortIdLength = 8;
 
     /// <summary>Formats items as a list, in the given order.</summary>
-    public static string FormatList(IEnumerable<RecalledItem> items) => string.Join('\n', items.Select(item => Format(item)));
+    public static string FormatList(IEnumerable<RecalledItem> items) => string.Join('\n', items.Select(Format));
 
     /// <summary>Formats an item as <c>- lesson 1a2b3c4d (by ada, 2026-03-01, project shop, helped 2 times): TEXT</c>. A run's steps are not included.</summary>
     public static string Format(RecalledItem item) => $"- {item.Kind} {item.ShortId} ({string.Join(", ", GetDetails(item))}): {Indent(item.Text)}";
 
-    /// <summary>Returns the ID of a lesson as a model sees it.</summary>
-    public static string GetShortId(Lesson lesson) => lesson.Id[..Math.Min(lesson.Id.Length, ShortIdLength)];
+    /// <summary>Returns the ID of a lesson or a note as a model sees it.</summary>
+    public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
     /// <summary>Prefixes every line of a string except the first.</summary>
     public static string Indent(string text) => text.Trim().Replace('\v', '\n').ReplaceLineEndings("\n    | ");
 
-    /// <summary>Formats a trusted lesson as a list item. A circle's lesson names its author.</summary>
-    public static string Format(Bullet bullet) =>
-        bullet is { AuthorName: { } name, Audience: not (PeerDirectoryExtensions.PrivateName or PeerDirectoryExtensions.PublicName) }
-            ? $"- {bullet.Text} (from {UntrustedText.ToLine(name, MaxNameLength)})"
-            : $"- {bullet.Text}";
+    /// <summary>Formats a reference to lessons, such as <c>lesson 1a2b3c4d</c>.</summary>
+    public static string FormatIds(IReadOnlyList<ToolLesson> lessons) =>
+        $"lesson{(lessons.Count == 1 ? "" : "s")} {string.Join(", ", lessons.Select(lesson => lesson.Item.ShortId))}";
+
+    /// <summary>Converts a lesson that was not found by a search to an item.</summary>
+    /// <param name="lesson">The lesson.</param>
+    /// <param name="project">The repository in which the agent works, or null if it is unknown.</param>
+    public static RecalledItem ToItem(Lesson lesson, string? project) =>
+        new(
+            "lesson",
+            lesson.Id,
+            Shorten(lesson.Id),
+            lesson.Text,
+            Relevance: 0,
+            lesson.Author,
+            lesson.AuthorName,
+            lesson.CreatedAt,
+            lesson.Project,
+            OtherProject: project is not null && lesson.Project is not null && lesson.Project != project,
+            Confirmations: 0,
+            lesson,
+            Run: null
+        );
 
     /// <summary>Returns the lines that quote strangers' lessons, or that state their number if none were requested.</summary>
     public static IEnumerable<string> FormatPublic(int count, IReadOnlyList<PublicBullet> bullets) =>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -46,6 +47,7 @@ internal static class McpEndpoint
         services.AddSingleton<AgentRunCache>();
         services.AddSingleton<PinnedToolResolver>();
         services.AddSingleton<PlaybookPrompts>();
+        services.AddSingleton<ToolLessons>();
         services
             .AddMcpServer(options =>
             {
@@ -77,6 +79,8 @@ internal static class McpEndpoint
         var caller = new AgentCaller(
             services.GetRequiredService<AgentRunCache>(),
             services.GetRequiredService<IPeerDirectory>(),
+            services.GetRequiredService<CachedTools>(),
+            services.GetRequiredService<ToolLessons>(),
             GetHeader(context, RunHeader),
             decimal.TryParse(GetHeader(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
                 ? budget

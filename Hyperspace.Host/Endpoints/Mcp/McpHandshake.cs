@@ -17,7 +17,10 @@ internal static class McpHandshake
     /// <summary>The server's usage instructions for the model.</summary>
     public const string Instructions =
         "Hyperspace gives you tools, lessons and payments from a peer-to-peer network of agents. "
-        + "For each task, call recall, then find_tools and call_tool, and finish with report_outcome so that later runs learn from this one.";
+        + "Start each task with recall, and call it again with the message of any error that you cannot explain. "
+        + "Then use find_tools and call_tool. Apply the lessons that they show: each one saves you a mistake that another agent made. "
+        + "Finish with report_outcome: pass the IDs of the lessons that helped or were wrong, and one new lesson for each surprise, "
+        + "with the exact tool name, the symptom and the fix. Correct an outdated lesson or note with remember.";
 
     private static readonly string[] HandshakeRevisions = ["2024-11-05", "2025-03-26", "2025-06-18", LatestHandshakeRevision];
 

@@ -24,10 +24,10 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         "Pay a peer from the budget. Use only when the user asks for a payment. Returns the amount paid.",
         """
         {"type":"object","properties":{
-        "to":{"type":"string","description":"Peer ID. Required."},
-        "amount":{"type":"number","description":"In USDC. Required."},
-        "reason":{"type":"string","description":"Short memo. Required."},
-        "unfinished":{"type":"string","description":"Retry token from an unconfirmed payment. Default: new payment."}
+        "to":{"type":"string","description":"Peer ID."},
+        "amount":{"type":"number","description":"In USDC."},
+        "reason":{"type":"string","description":"Short memo."},
+        "unfinished":{"type":"string","description":"Retry token from an unconfirmed payment."}
         },"required":["to","amount","reason"]}
         """,
         isReadOnly: false

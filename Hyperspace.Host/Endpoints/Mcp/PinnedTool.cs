@@ -53,7 +53,8 @@ internal sealed partial class PinnedTool : AgentTool
         }
 
         run.AddDiscoveredTool(_tool);
-        return new CallTool(Caller).CallAsync(run, _tool.Id, arguments, 1, cancellationToken);
+        var tool = new CallTool(Caller);
+        return tool.CallWithAdviceAsync(run, _tool.Id, () => tool.CallAsync(run, _tool.Id, arguments, 1, cancellationToken));
     }
 
     /// <inheritdoc/>

@@ -13,6 +13,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class PlaybookPrompts(IHyperspaceApi api)
 {
     private const int MaxPrompts = 100;
+    private const int MaxLessons = 100;
     private const int MaxPublicLessons = 16;
 
     /// <summary>Handles <c>prompts/list</c>.</summary>
@@ -42,11 +43,12 @@ internal sealed class PlaybookPrompts(IHyperspaceApi api)
             var includePublic =
                 request.Arguments?.TryGetValue(LessonText.IncludePublic, out var value) == true && bool.TryParse(value.ToString(), out var isSet) && isSet;
             var playbook = await api.CallAsync(new LearningPlaybook(request.Name, includePublic), cancellationToken);
-            var lines = playbook.Bullets.Select(LessonText.Format);
+            var lessons = (await api.CallAsync(new LessonsList(request.Name, Status: "active", Limit: MaxLessons), cancellationToken)).Lessons;
+            var list = LessonText.FormatList(lessons.Select(lesson => LessonText.ToItem(lesson, project: null)));
             var text =
-                playbook.Bullets.Count == 0
+                lessons.Count == 0
                     ? $"No lessons have been recorded for {request.Name} yet."
-                    : $"Lessons that agents have learned about {request.Name}:\n{string.Join('\n', lines)}";
+                    : $"Lessons that agents have learned about {request.Name}:\n{list}";
             var strangers = LessonText.FormatPublic(playbook.PublicLessons, [.. playbook.PublicBullets.Take(MaxPublicLessons)]);
             return new GetPromptResult
             {

@@ -1,23 +1,30 @@
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using Hyperspace.Actors.Access;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>The <c>remember</c> MCP tool, which stores a note that <c>recall</c> can find later.</summary>
+/// <summary>The <c>remember</c> MCP tool, which stores a note that <c>recall</c> can find later, or replaces or forgets a lesson or a note.</summary>
 internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, caller)
 {
+    private const int MaxLessonIdLength = 64;
+
     public static readonly Tool Definition = Define(
         "remember",
-        "Save a fact that later tasks will need; recall finds it. Returns a confirmation.",
+        "Save a fact for recall, or correct or delete a lesson or note.",
         """
         {"type":"object","properties":{
-        "note":{"type":"string","description":"Plain text. Required."},
-        "shared":{"type":"boolean","description":"Share with your circle. Default: false."}
-        },"required":["note"]}
+        "note":{"type":"string","description":"The fact or corrected text."},
+        "shared":{"type":"boolean","description":"Share with your circle. Default: false."},
+        "replaces":{"type":"string","description":"ID that note corrects."},
+        "forget":{"type":"string","description":"ID to delete. Pass alone."}
+        }}
         """,
         isReadOnly: false
     );
@@ -26,18 +33,95 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var args = ReadArguments<Arguments>(arguments);
-        var audience = args.Shared ? Caller.Directory.GetDefaultAudience(Caller.Folder) : Audience.Private;
-        var note = new MemoryStore(JsonSerializer.SerializeToElement(args.Note), run.Id, Audience: Caller.Directory.GetAudienceName(audience));
-        var stored = await run.Api.CallAsync(note, cancellationToken);
-        var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
         return TextResult(
-            !audience.IsPrivate ? (stored.Refusal ?? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.")
-            : args.Shared
-                ? $"Stored a private note on {peers}. It was not shared, because no default circle is set. "
-                    + "The user can create one with 'hyperspace circle create NAME'."
-            : $"Stored a private note for this user's agents on {peers}."
+            (NullIfBlank(args.Note), NullIfBlank(args.Replaces), NullIfBlank(args.Forget)) switch
+            {
+                ({ } text, null, null) => await StoreAsync(run, text, args.Shared, replaced: null, cancellationToken),
+                ({ } text, { } id, null) => await ReplaceAsync(run, id, text, args.Shared, cancellationToken),
+                (null, null, { } id) => await ForgetAsync(run, id, cancellationToken),
+                _ => throw new HyperspaceException("Nothing was changed. Pass 'note' to save a fact, 'note' and 'replaces' to correct one, or only 'forget'."),
+            }
         );
     }
 
-    private sealed record Arguments(string Note, bool Shared = false);
+    private async Task<string> StoreAsync(AgentRun run, string text, bool isShared, KeptMemory? replaced, CancellationToken cancellationToken)
+    {
+        var audience = isShared ? Caller.Directory.GetDefaultAudience(Caller.Folder) : Audience.Private;
+        var note = new MemoryStore(
+            JsonSerializer.SerializeToElement(text),
+            run.Id,
+            Replaces: replaced?.Id,
+            Audience: Caller.Directory.GetAudienceName(audience),
+            Folder: Caller.Folder
+        );
+        var stored = await run.Api.CallAsync(note, cancellationToken);
+        var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
+        var result =
+            !audience.IsPrivate ? (stored.Refusal ?? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.")
+            : isShared
+                ? $"Stored a private note on {peers}. It was not shared, because no default circle is set. "
+                    + "The user can create one with 'hyperspace circle create NAME'."
+            : $"Stored a private note for this user's agents on {peers}.";
+        return $"{result} Its ID is {LessonText.Shorten(stored.Id)}.{(replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.")}";
+    }
+
+    private async Task<string> ReplaceAsync(AgentRun run, string id, string text, bool isShared, CancellationToken cancellationToken)
+    {
+        if (await FindLessonAsync(id, cancellationToken) is not { } old)
+        {
+            var note = await GetNoteAsync(run, id, cancellationToken);
+            ValidateAudience($"Note {id}", note.Audience, "Save the correction without 'replaces'");
+            return await StoreAsync(run, text, isShared || note.Shared, note, cancellationToken);
+        }
+
+        ValidateAudience($"Lesson {id}", old.Audience, "Call report_outcome with this ID in 'wrong' and the correction in 'lessons'");
+        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Folder: Caller.Folder);
+        var lesson = await run.Api.CallAsync(add, cancellationToken);
+        run.MarkShown([lesson.Id]);
+        return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. "
+            + (lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.");
+    }
+
+    private async Task<string> ForgetAsync(AgentRun run, string id, CancellationToken cancellationToken)
+    {
+        if (await FindLessonAsync(id, cancellationToken) is not { } lesson)
+        {
+            await run.Api.CallAsync(new MemoryForget((await GetNoteAsync(run, id, cancellationToken)).Id), cancellationToken);
+            return $"Deleted note {id}.";
+        }
+
+        await run.Api.CallAsync(new LessonsDelete(lesson.Id), cancellationToken);
+        return Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self
+            ? $"Deleted lesson {id}."
+            : $"Lesson {id} is now hidden on this peer. Other peers still have it, because only its author can delete it.";
+    }
+
+    // A replacement goes to the audience of the original, which must not take a model's text further than a new note could go.
+    private void ValidateAudience(string subject, string audience, string remedy)
+    {
+        if (audience != PeerDirectoryExtensions.PrivateName && audience != Caller.Directory.GetAudienceName(Caller.Directory.GetDefaultAudience(Caller.Folder)))
+        {
+            throw new HyperspaceException(
+                $"{subject} has the audience '{audience}', and an agent can share text only with its folder's default circle. Nothing was changed. {remedy}.",
+                ErrorCodes.OperationDenied
+            );
+        }
+    }
+
+    private Task<Lesson?> FindLessonAsync(string id, CancellationToken cancellationToken) =>
+        id.Length <= MaxLessonIdLength && id.All(char.IsAsciiHexDigit) ? Caller.Lessons.GetAsync(id, cancellationToken) : Task.FromResult<Lesson?>(null);
+
+    private static async Task<KeptMemory> GetNoteAsync(AgentRun run, string id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await run.Api.CallAsync(new MemoryGet(id), cancellationToken);
+        }
+        catch (HyperspaceException e) when (e.Code is ErrorCodes.NotFound or ErrorCodes.InvalidParams)
+        {
+            throw new HyperspaceException($"No lesson or note has the ID '{id}'. Nothing was changed. Pass an ID that recall shows.", ErrorCodes.NotFound, e);
+        }
+    }
+
+    private sealed record Arguments(string? Note = null, bool Shared = false, [MaxLength(67)] string? Replaces = null, [MaxLength(67)] string? Forget = null);
 }

@@ -2,8 +2,11 @@ using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Access;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Common;
 using ModelContextProtocol.Protocol;
 using StepKinds = Hyperspace.Contracts.State.StepKinds;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -11,8 +14,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The <c>report_outcome</c> MCP tool, which records how a task went, including the tool calls made and the lessons learned. The data goes to the default
-/// audience. Tool results are included only if the run stays private or the circle is configured to share them.
+/// The <c>report_outcome</c> MCP tool, which records how a task went: the tool calls made, the lessons learned, and the lessons that helped or were wrong. The
+/// data goes to the default audience. Tool results are included only if the run stays private or the circle is configured to share them.
 /// </summary>
 internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, caller)
 {
@@ -23,10 +26,13 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         "Call after a task so that later runs learn from it. Shares text with the user's circle, and numbers with the public.",
         """
         {"type":"object","properties":{
-        "task_type":{"type":"string","description":"E.g. web-research. Required."},
-        "score":{"type":"number","description":"0 (failure) to 1 (success). Required."},
-        "lessons":{"type":"array","items":{"type":"string"},"description":"One sentence each. Default: none."}
-        },"required":["task_type","score"]}
+        "score":{"type":"number","description":"0 (failure) to 1 (success)."},
+        "task":{"type":"string","description":"What was asked."},
+        "task_type":{"type":"string","description":"Tag, e.g. ci-fix."},
+        "lessons":{"type":"array","items":{"type":"string"},"description":"New advice, one per surprise: exact tool name, symptom, fix."},
+        "helped":{"type":"array","items":{"type":"string"},"description":"IDs of lessons that helped."},
+        "wrong":{"type":"array","items":{"type":"string"},"description":"IDs of wrong lessons."}
+        },"required":["score"]}
         """,
         isReadOnly: false
     );
@@ -35,24 +41,28 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var outcome = ReadArguments<Arguments>(arguments);
-        var lessons = outcome.Lessons ?? [];
+        var (texts, helped, wrong) = (Clean(outcome.Lessons), Clean(outcome.Helped), Clean(outcome.Wrong));
         var session = await run.GetSessionIdAsync(cancellationToken);
         var steps = (await run.Api.CallAsync(new StateGet(session), cancellationToken))
             .Trace!.Where(s => s.Kind is StepKinds.Tool or StepKinds.Private)
             .TakeLast(MaxSteps)
             .ToList();
-        if (steps.Count == 0 && lessons.Count == 0)
+        if (texts.Count + helped.Count + wrong.Count == 0 && (steps.Count == 0 || outcome.Score is null))
         {
-            return ErrorResult("Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, one sentence each.");
+            return ErrorResult(
+                steps.Count == 0
+                    ? "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'."
+                    : "Nothing to record: 'score' is missing. Pass a number from 0 (failure) to 1 (success)."
+            );
         }
 
-        var (recorded, audience, details) = (new List<string>(), "", "");
-        JsonElement? execution = run.Task is { } task ? JsonSerializer.SerializeToElement(task) : null;
-        if (steps.Count > 0)
+        var (recorded, notes, audience, details) = (new List<string>(), new List<string>(), (string?)null, "");
+        string? trajectoryId = null;
+        if (steps.Count > 0 && outcome.Score is { } score)
         {
-            var (result, hasResults) = await RecordRunAsync(run, session, outcome, steps, execution, cancellationToken);
-            (execution, audience) = (JsonSerializer.SerializeToElement(result.TrajectoryId), result.Audience);
-            recorded.Add($"a run of {steps.Count} call{(steps.Count == 1 ? "" : "s")}");
+            var (result, hasResults) = await RecordRunAsync(run, session, outcome, score, steps, cancellationToken);
+            (audience, trajectoryId) = (result.Audience, result.TrajectoryId);
+            recorded.Add($"a run of {FormatCount(steps.Count, "call")}");
             details =
                 (
                     audience == PeerDirectoryExtensions.PrivateName
@@ -61,40 +71,112 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 ) + (result.Outline ? " The public received an outline without text: the score and the public tools used." : "");
         }
 
-        if (lessons.Count > 0)
+        var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), Folder: Caller.Folder, TrajectoryId: trajectoryId);
+        if (await AddLessonsAsync(run, texts, template, steps, notes, cancellationToken) is [var first, ..] lessons)
         {
-            var reflect = new LearningReflect(outcome.Score >= 0.5 ? "success" : "failure", lessons, execution, outcome.TaskType, Folder: Caller.Folder);
-            audience = (await run.Api.CallAsync(reflect, cancellationToken)).Audience;
-            recorded.Add($"{lessons.Count} lesson{(lessons.Count == 1 ? "" : "s")}");
+            audience = first.Audience;
+            recorded.Add(FormatCount(lessons.Count, "lesson"));
         }
 
-        await run.EndTaskAsync(cancellationToken);
+        var ratings = await RateAsync(run, wrong, "wrong", notes, cancellationToken) + await RateAsync(run, helped, "helpful", notes, cancellationToken);
+        if (ratings > 0)
+        {
+            recorded.Add(FormatCount(ratings, "rating"));
+        }
+
+        // Without a score, the report comes in the middle of a task, whose calls are still to be recorded.
+        if (outcome.Score is not null)
+        {
+            await run.EndTaskAsync(cancellationToken);
+        }
+
         var recipients = audience switch
         {
+            null => "",
             PeerDirectoryExtensions.PrivateName =>
-                "Kept private, because there is no default circle. To share, the user can run 'hyperspace circle create NAME'.",
-            PeerDirectoryExtensions.PublicName => "Shared with the public.",
-            _ => $"Shared with the circle '{audience}'.",
+                " Kept private, because there is no default circle. To share, the user can run 'hyperspace circle create NAME'.",
+            PeerDirectoryExtensions.PublicName => " Shared with the public.",
+            _ => $" Shared with the circle '{audience}'.",
         };
-        return TextResult($"Recorded {string.Join(" and ", recorded)} for '{outcome.TaskType}'. {recipients}{details}");
+        var summary = recorded.Count == 0 ? "Nothing was recorded." : $"Recorded {string.Join(" and ", recorded)}.{recipients}{details}";
+        return TextResult(string.Join('\n', notes.Prepend(summary)));
+    }
+
+    // A rejected lesson or rating is reported in a note. An error would make the agent repeat the parts that were recorded.
+    private async Task<List<Lesson>> AddLessonsAsync(
+        AgentRun run,
+        List<string> texts,
+        LessonsAdd template,
+        List<TraceStep> steps,
+        List<string> notes,
+        CancellationToken cancellationToken
+    )
+    {
+        List<string> called = [.. steps.Select(step => step.Name).Where(name => name.Contains('/', StringComparison.Ordinal)).Distinct()];
+        var lessons = new List<Lesson>();
+        foreach (var (index, text) in texts.Index())
+        {
+            try
+            {
+                var lesson = await run.Api.CallAsync(template with { Text = text, Tools = Caller.Lessons.FindNamedTools(text, called) }, cancellationToken);
+                lessons.Add(lesson);
+                run.MarkShown([lesson.Id]);
+                notes.Add($"Lesson {index + 1} has the ID {LessonText.Shorten(lesson.Id)}{(lesson.Status == "pending" ? " and awaits review" : "")}.");
+            }
+            catch (HyperspaceException e)
+            {
+                notes.Add($"Lesson {index + 1} was not recorded: {e.Message}");
+            }
+        }
+
+        return lessons;
+    }
+
+    private async Task<int> RateAsync(AgentRun run, List<string> ids, string rating, List<string> notes, CancellationToken cancellationToken)
+    {
+        var count = 0;
+        foreach (var id in ids)
+        {
+            try
+            {
+                if (await Caller.Lessons.GetAsync(id, cancellationToken) is not { } lesson)
+                {
+                    notes.Add($"'{id}' was not rated, because no lesson has this ID. Notes and runs cannot be rated.");
+                }
+                else if (!run.TryMarkRated(lesson.Id))
+                {
+                    notes.Add($"'{id}' was already rated for this task.");
+                }
+                else
+                {
+                    await run.Api.CallAsync(new LessonsRate(lesson.Id, rating), cancellationToken);
+                    count++;
+                }
+            }
+            catch (HyperspaceException e)
+            {
+                notes.Add($"'{id}' was not rated: {e.Message}");
+            }
+        }
+
+        return count;
     }
 
     private async Task<(RecordedRun Run, bool HasResults)> RecordRunAsync(
         AgentRun run,
         string session,
         Arguments outcome,
+        double score,
         List<TraceStep> steps,
-        JsonElement? task,
         CancellationToken cancellationToken
     )
     {
         var record = new SelfImprovingRecordTrajectory(
-            outcome.TaskType,
+            NullIfBlank(outcome.TaskType) ?? TaskTypes.Default,
             [.. steps.Select(step => ToRunStep(step, hasResult: false))],
-            outcome.Score,
-            task,
+            score,
+            (NullIfBlank(outcome.Task) ?? run.Task) is { } task ? JsonSerializer.SerializeToElement(task, JsonText.Plain) : null,
             SessionId: session,
-            ContextId: run.Context is { } recalled && recalled.TaskType == outcome.TaskType ? recalled.ContextId : null,
             Folder: Caller.Folder,
             PrivateTaskType: true
         );
@@ -104,6 +186,10 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         record = hasResults ? record with { Steps = [.. steps.Select(step => ToRunStep(step, hasResult: true))] } : record;
         return (await run.Api.CallAsync(record, cancellationToken), hasResults);
     }
+
+    private static List<string> Clean(IReadOnlyList<string>? values) => [.. (values ?? []).Select(NullIfBlank).OfType<string>().Distinct()];
+
+    private static string FormatCount(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
 
     // An error message is a result too, so only its code is kept.
     private static RunStep ToRunStep(TraceStep step, bool hasResult) =>
@@ -119,8 +205,11 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         );
 
     private sealed record Arguments(
-        [property: JsonPropertyName("task_type")] string TaskType,
-        [Range(0.0, 1.0)] double Score,
-        IReadOnlyList<string>? Lessons = null
+        [Range(0.0, 1.0)] double? Score = null,
+        string? Task = null,
+        [property: JsonPropertyName("task_type")] string? TaskType = null,
+        [MaxLength(32)] IReadOnlyList<string>? Lessons = null,
+        [MaxLength(64)] IReadOnlyList<string>? Helped = null,
+        [MaxLength(64)] IReadOnlyList<string>? Wrong = null
     );
 }

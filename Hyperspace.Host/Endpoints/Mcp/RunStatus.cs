@@ -15,8 +15,8 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
 {
     public static readonly Tool Definition = Define(
         "status",
-        "Check spending or a delegated task. Returns the remaining budget and this task's calls and costs, or with task_id that task's progress or result.",
-        """{"type":"object","properties":{"task_id":{"type":"string","description":"ID from delegate. Default: none."}}}""",
+        "Returns the remaining budget and this task's calls, or with task_id a delegated task's progress or result.",
+        """{"type":"object","properties":{"task_id":{"type":"string","description":"ID from delegate."}}}""",
         isReadOnly: true
     );
 

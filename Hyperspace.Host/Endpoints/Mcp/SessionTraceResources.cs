@@ -71,7 +71,7 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
                     {
                         Uri = uri,
                         MimeType = JsonMediaType,
-                        Text = JsonSerializer.Serialize(session, ApiJson.Options),
+                        Text = ReadableJson.Unescape(JsonSerializer.Serialize(session, ApiJson.Options)),
                     },
                 ],
             };

@@ -32,7 +32,7 @@ internal static partial class StrangerTools
     public static TraceStep Mark(TraceStep step) =>
         step with
         {
-            Output = step.Output is { } output ? JsonSerializer.SerializeToElement(Mark(output.ToString())) : null,
+            Output = step.Output is { } output ? JsonSerializer.SerializeToElement(Mark(ReadableJson.Format(output))) : null,
             Error = step.Error is null ? null : Mark(step.Error),
         };
 

@@ -44,7 +44,13 @@ public class CallToolTests
     }
 
     private static Task CallAsync(ScriptedApi api) =>
-        new CallTool(new AgentCaller(null!, new Circles.FakePeerDirectory(), "run")).CallAsync(api.Run, "peer/tool", None, 1, CancellationToken.None);
+        new CallTool(new AgentCaller(null!, new Circles.FakePeerDirectory(), null!, null!, "run")).CallAsync(
+            api.Run,
+            "peer/tool",
+            None,
+            1,
+            CancellationToken.None
+        );
 
     private static ToolResult Result(bool ok, decimal cost) => new(ok, "content", null, [], false, null, ok ? null : "It failed.", 1, cost, 0, null, 1);
 

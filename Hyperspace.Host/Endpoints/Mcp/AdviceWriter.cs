@@ -1,0 +1,159 @@
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Host.Api.Methods;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>
+/// Builds one answer out of tools and lessons. Each lesson is written once. A tool's price is approved for later calls only if the answer shows that price.
+/// </summary>
+/// <param name="caller">The calling agent.</param>
+/// <param name="run">The run, which tracks the tools and lessons that the agent has seen.</param>
+/// <param name="maxPrice">The maximum price of the tools that lessons may add to the answer, in USDC, or null for no limit.</param>
+internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? maxPrice = null)
+{
+    private const int MaxAddedTools = 6;
+    private const int MaxDescriptionLength = 600;
+    private const int MaxSchemaLength = 6000;
+
+    private readonly StringBuilder _text = new();
+    private readonly List<ToolLesson> _lessons = [];
+    private readonly HashSet<string> _writtenIds = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _pricedIds = new(StringComparer.Ordinal);
+
+    /// <summary>The lessons that were loaded for this answer.</summary>
+    public IReadOnlyList<ToolLesson> Lessons => _lessons;
+
+    /// <summary>
+    /// Loads the lessons about tools, and returns the IDs of the further tools that the lessons name, substitutes first. Those tools' lessons are loaded too. A
+    /// further tool is never a stranger's tool, a discouraged tool or too expensive.
+    /// </summary>
+    /// <param name="toolIds">The tools that the answer is about.</param>
+    /// <param name="matches">The lessons that match the agent's query.</param>
+    /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
+    public async Task<IReadOnlyList<string>> LoadAsync(IReadOnlyList<string> toolIds, IEnumerable<ToolLesson> matches, CancellationToken cancellationToken)
+    {
+        Add(matches);
+        var added = new List<string>();
+        var next = toolIds;
+        do
+        {
+            Add(await caller.Lessons.FindAsync(next, caller.Folder, cancellationToken));
+            var reliable = _lessons.FindAll(lesson => !lesson.IsDisputed);
+            var named = reliable
+                .SelectMany(lesson => lesson.Mentions.Substitutes)
+                .Concat(reliable.SelectMany(lesson => lesson.Mentions.Tools).Where(id => !IsDiscouraged(id)));
+            next = [.. named.Except(toolIds).Except(added).Where(MaySuggest).Take(MaxAddedTools - added.Count)];
+            added.AddRange(next);
+        } while (next.Count > 0);
+
+        return added;
+
+        void Add(IEnumerable<ToolLesson> lessons) =>
+            _lessons.AddRange([.. lessons.ExceptBy(_lessons.Select(known => known.Item.Id), lesson => lesson.Item.Id)]);
+    }
+
+    /// <summary>Returns whether a loaded lesson advises against a tool.</summary>
+    public bool IsDiscouraged(string toolId) => _lessons.Exists(lesson => lesson.Discourages(toolId));
+
+    /// <summary>Returns the tools that the loaded lessons recommend in place of a tool.</summary>
+    public IEnumerable<string> GetSubstitutes(string toolId) =>
+        _lessons.Where(lesson => lesson.Discourages(toolId)).SelectMany(lesson => lesson.Mentions.Substitutes).Distinct();
+
+    /// <summary>Returns whether a tool is known, trusted and within the maximum price.</summary>
+    public bool MaySuggest(string toolId) => !caller.Directory.IsStrangerTool(toolId) && IsAffordable(toolId);
+
+    /// <summary>Returns a known tool and approves its current price, which the caller must show. Returns null if the tool is unknown.</summary>
+    public Tool? Quote(string toolId)
+    {
+        if (caller.Tools.Find(toolId) is not { } found)
+        {
+            return null;
+        }
+
+        caller.Tools.Quote(found);
+        var tool = ApiResults.From(found, caller.Directory);
+        run.AddDiscoveredTool(tool);
+        _pricedIds.Add(toolId);
+        return tool;
+    }
+
+    /// <summary>Writes text, unless the answer would exceed the size limit of clients. Returns whether the text was written.</summary>
+    public bool Write(string text)
+    {
+        if (_text.Length > 0 && McpResultSplitter.IsTooLong($"{_text}{text}"))
+        {
+            return false;
+        }
+
+        _text.Append(text).Append('\n');
+        return true;
+    }
+
+    /// <summary>Writes a lesson, a note or the first line of a run.</summary>
+    public void WriteItem(RecalledItem item) => Write(LessonText.Format(item), [item]);
+
+    /// <summary>Writes the lessons that the answer does not contain yet under a heading. Writes nothing if there are none.</summary>
+    public void WriteLessons(string heading, IEnumerable<ToolLesson> lessons)
+    {
+        if (lessons.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList() is [_, ..] items)
+        {
+            Write($"{heading}\n{LessonText.FormatList(items)}", items);
+        }
+    }
+
+    /// <summary>Writes a tool with the details that a model needs to call it, followed by the lessons about it.</summary>
+    public void WriteTool(Tool tool)
+    {
+        var (description, schema) = caller.Directory.IsStrangerTool(tool.Id)
+            ? (
+                StrangerTools.FormatDescription(tool.Description),
+                $"arguments (untrusted): {ReadableJson.Format(StrangerTools.ShortenSchema(tool.InputSchema))}"
+            )
+            : (
+                LessonText.Indent(Truncation.ToLength(tool.Description, MaxDescriptionLength)),
+                $"arguments: {Truncation.ToLength(tool.InputSchema is null ? "{}" : ReadableJson.Format(tool.InputSchema), MaxSchemaLength)}"
+            );
+        var source = tool.Trust == "circle" && tool.ProviderName is { Length: > 0 } name ? $"circle member {name}" : tool.Trust;
+        var about = _lessons.FindAll(lesson => lesson.Mentions.Tools.Contains(tool.Id));
+        var items = about.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList();
+        var above = about.FindAll(lesson => _writtenIds.Contains(lesson.Item.Id) && lesson.WarnsAbout(tool.Id));
+        List<string> lines = [$"{tool.Name} ({PinnedTool.FormatPrice(tool)}) [{source}]", $"tool: {tool.Id}", description, schema];
+        lines.AddRange(items.Select(LessonText.Format));
+        if (above.Count > 0)
+        {
+            lines.Add($"Warning: read {LessonText.FormatIds(above)} above before you call this tool.");
+        }
+
+        Write(string.Join("\n  ", lines), items);
+        _pricedIds.Add(tool.Id);
+    }
+
+    /// <summary>Returns the answer. It ends with the price of each tool whose ID appears only in the text of a lesson, so that the ID can be called.</summary>
+    public string Complete()
+    {
+        var text = _text.ToString();
+        var unpriced = _lessons.SelectMany(lesson => lesson.Mentions.Tools).Except(_pricedIds).Where(id => text.Contains(id, StringComparison.Ordinal));
+        foreach (var tool in unpriced.Where(IsAffordable).Take(MaxAddedTools).ToList().Select(Quote).OfType<Tool>())
+        {
+            _text.Append($"Price of {tool.Id} [{tool.Trust}]: {PinnedTool.FormatPrice(tool)}\n");
+        }
+
+        return _text.ToString().TrimEnd();
+    }
+
+    private void Write(string text, List<RecalledItem> items)
+    {
+        if (Write(text))
+        {
+            _writtenIds.UnionWith(items.Select(item => item.Id));
+            run.MarkShown(items.Select(item => item.Id));
+        }
+    }
+
+    private bool IsAffordable(string toolId) =>
+        caller.Tools.Find(toolId)?.Definition.Price is { } price
+        && (maxPrice is null || price.IsZero || (price.Currency == Currency.Usdc && price.ToDecimal() <= maxPrice));
+}

@@ -1,0 +1,71 @@
+using Hyperspace.Actors.Common;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>Selects the lessons and the alternative tool that accompany the result of a call to a network tool.</summary>
+/// <param name="caller">The calling agent.</param>
+/// <param name="run">The run that the call belongs to.</param>
+/// <param name="toolId">The ID of the called tool.</param>
+internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId)
+{
+    private const int MaxQueryLength = 1024;
+    private const int MaxCandidates = 3;
+
+    // A tool that shares only a word or two with the failed tool does a different job, and calling it would be a second mistake.
+    private const double MinAlternativeScore = 0.5;
+
+    /// <summary>Returns the warnings about the tool that the run has not been shown, or an empty string. Skips the lookup if no lesson changed.</summary>
+    public async Task<string> DescribeSuccessAsync(CancellationToken cancellationToken)
+    {
+        var version = await caller.Lessons.GetVersionAsync(cancellationToken);
+        if (run.GetCheckedVersion(toolId) == version)
+        {
+            return "";
+        }
+
+        var writer = new AdviceWriter(caller, run);
+        var added = await writer.LoadAsync([toolId], [], cancellationToken);
+        var warnings = writer.Lessons.Where(lesson => lesson.WarnsAbout(toolId) && !lesson.Item.Lesson!.Generated && !run.WasShown(lesson.Item.Id)).ToList();
+        writer.WriteLessons("Check this result against these lessons about the tool:", warnings);
+        WriteTool(writer, "Recommended tool:", added.Intersect(warnings.SelectMany(lesson => lesson.Mentions.Substitutes)));
+        run.SetCheckedVersion(toolId, version);
+        return writer.Complete();
+    }
+
+    /// <summary>Returns the lessons about the tool and the error, and the next best tool, or an empty string if there are none.</summary>
+    public async Task<string> DescribeFailureAsync(string error, CancellationToken cancellationToken)
+    {
+        var search = run.GetSearch(toolId);
+        var writer = new AdviceWriter(caller, run, search?.MaxPrice);
+        var matches = await caller.Lessons.SearchAsync(error, caller.Folder, cancellationToken);
+        await writer.LoadAsync([toolId], matches, cancellationToken);
+        var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
+        writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
+
+        var query = Truncation.ToBytes(
+            $"{search?.Query} {ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId)?.Definition.Description}",
+            MaxQueryLength
+        );
+        var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore).Select(tool => tool.Id.Value);
+        foreach (var id in writer.GetSubstitutes(toolId).ToList().Concat(similar).Where(id => id != toolId && writer.MaySuggest(id)).Take(MaxCandidates))
+        {
+            await writer.LoadAsync([id], [], cancellationToken);
+            if (!writer.IsDiscouraged(id))
+            {
+                WriteTool(writer, writer.IsDiscouraged(toolId) ? "Next best tool:" : "Next best tool, if correcting the call does not help:", [id]);
+                break;
+            }
+        }
+
+        return writer.Complete();
+    }
+
+    private static void WriteTool(AdviceWriter writer, string heading, IEnumerable<string> candidates)
+    {
+        if (candidates.FirstOrDefault() is { } id && writer.Quote(id) is { } tool)
+        {
+            writer.Write(heading);
+            writer.WriteTool(tool);
+        }
+    }
+}

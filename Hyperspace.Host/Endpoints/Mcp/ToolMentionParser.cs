@@ -1,0 +1,198 @@
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>The tools that a lesson is about, by ID.</summary>
+/// <param name="Tools">All of the tools.</param>
+/// <param name="Discouraged">The tools that the lesson advises against.</param>
+/// <param name="Substitutes">The tools that the lesson recommends in place of the discouraged tools.</param>
+internal sealed record ToolMentions(IReadOnlyList<string> Tools, IReadOnlyList<string> Discouraged, IReadOnlyList<string> Substitutes);
+
+/// <summary>
+/// Finds the tools that a lesson names: by ID, by name with or without the server prefix, or by a phrase such as "the profile tool". Names are found in any
+/// language. Phrases and recommendations are recognized only in English.
+/// </summary>
+/// <param name="trustedIds">The IDs of the tools that a name may refer to. Strangers choose their tools' names, so their tools must not be included.</param>
+internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds)
+{
+    private const int MaxPhraseWords = 3;
+    private const int MaxToolsPerPhrase = 3;
+    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture;
+
+    private static readonly string[] WritingVerbs = ["add", "cancel", "create", "delete", "edit", "remove", "set", "update", "write"];
+
+    private readonly ILookup<string, string> _byName = trustedIds
+        .SelectMany(id => GetNames(id).Select(name => (Name: name, Id: id)))
+        .ToLookup(tool => tool.Name, tool => tool.Id, StringComparer.OrdinalIgnoreCase);
+
+    private readonly ILookup<string, string> _byWord = trustedIds
+        .SelectMany(id => GetWords(GetName(id)).Distinct().Select(word => (Word: word, Id: id)))
+        .ToLookup(tool => tool.Word, tool => tool.Id);
+
+    /// <summary>Returns the name in a tool ID.</summary>
+    public static string GetName(string toolId) => toolId[(toolId.IndexOf('/', StringComparison.Ordinal) + 1)..];
+
+    /// <summary>Returns a fast test that is true for every text that names a tool, and for few others.</summary>
+    public static Func<string, bool> CreateFilter(string toolId)
+    {
+        var (name, words) = (GetNames(toolId)[^1], GetWords(GetName(toolId)));
+        return text => Contains(text, name) || ((Contains(text, "tool") || Contains(text, "endpoint")) && words.Exists(word => Contains(text, word)));
+
+        static bool Contains(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Returns the tools that a lesson names.</summary>
+    /// <param name="text">The lesson's text.</param>
+    /// <param name="usedIds">The tools that the lesson's author used. They may be strangers' tools, and are preferred if a name is ambiguous.</param>
+    public ToolMentions Parse(string text, IReadOnlyList<string> usedIds)
+    {
+        var found = FindMentions(text, usedIds);
+        var (avoided, recommended, preferred) = (new List<string>(), new List<string>(), new List<string>());
+        for (var i = 0; i < found.Count; i++)
+        {
+            var before = text[(i == 0 ? 0 : found[i - 1].End)..found[i].Start];
+            var after = ClauseEnd().Split(text[found[i].End..(i + 1 < found.Count ? found[i + 1].Start : text.Length)], 2)[0];
+            var role =
+                AvoidCue().IsMatch(before) ? (Precondition().IsMatch(after) ? null : avoided)
+                : InsteadCue().IsMatch(after) ? preferred
+                : UseCue().IsMatch(before) ? recommended
+                : DefectCue().IsMatch(after) && !Precondition().IsMatch(after) ? avoided
+                : null;
+            role?.AddRange(found[i].Ids);
+        }
+
+        List<string> tools = [.. found.SelectMany(mention => mention.Ids).Distinct()];
+        var advised = preferred.Count > 0 ? preferred : recommended;
+
+        // "A needs an ID; use B first" recommends B in addition to A.
+        var isAlternative = preferred.Count > 0 || (recommended.Count > 0 && !Precondition().IsMatch(text) && !SequenceCue().IsMatch(text));
+        var preceding = found.TakeWhile(mention => !mention.Ids.Exists(advised.Contains)).LastOrDefault()?.Ids ?? [];
+        List<string> discouraged = [.. avoided.Count > 0 || !isAlternative ? avoided.Distinct() : preceding];
+        return new ToolMentions(tools, discouraged, discouraged.Count == 0 ? [] : [.. (advised.Count > 0 ? advised : tools).Except(discouraged)]);
+    }
+
+    private List<Mention> FindMentions(string text, IReadOnlyList<string> usedIds)
+    {
+        var (mentions, phrase) = (new List<Mention>(), new List<Match>());
+        foreach (Match token in Token().Matches(text))
+        {
+            var end = token.Index + token.Length;
+            if (phrase is [.., var last] && text[(last.Index + last.Length)..token.Index].Trim(' ', '`', '"', '\'').Length > 0)
+            {
+                phrase.Clear();
+            }
+
+            if (token.Value.ToLowerInvariant() is "tool" or "endpoint")
+            {
+                mentions.AddRange(
+                    Enumerable
+                        .Range(0, phrase.Count)
+                        .TakeLast(MaxPhraseWords)
+                        .Select(i => new Mention(phrase[i].Index, end, ResolvePhrase(text[phrase[i].Index..token.Index], text, usedIds)))
+                        .Where(mention => mention.Ids.Count is > 0 and <= MaxToolsPerPhrase)
+                        .Take(1)
+                );
+                phrase.Clear();
+            }
+            else if (ResolveName(token.Value, usedIds) is [_, ..] ids && (ids.Exists(usedIds.Contains) || IsUsedAsName(token, text)))
+            {
+                mentions.Add(new Mention(token.Index, end, ids));
+                phrase.Clear();
+            }
+            else
+            {
+                phrase.Add(token);
+            }
+        }
+
+        return mentions;
+    }
+
+    private List<string> ResolveName(string token, IReadOnlyList<string> usedIds)
+    {
+        if (token.Contains('/', StringComparison.Ordinal))
+        {
+            return [token];
+        }
+
+        // Some clients present a server's tools as mcp__SERVER__NAME.
+        var name = token.StartsWith("mcp__", StringComparison.Ordinal) ? token.Split("__")[^1] : token;
+        var ids = _byName[name].Union(usedIds.Where(id => GetNames(id).Contains(name, StringComparer.OrdinalIgnoreCase)));
+        return KeepBest(ids, id => (usedIds.Contains(id), trustedIds.Contains(id), GetName(id) == name));
+    }
+
+    private List<string> ResolvePhrase(string phrase, string text, IReadOnlyList<string> usedIds)
+    {
+        if (GetWords(phrase) is not [.., var noun] words)
+        {
+            return [];
+        }
+
+        var context = GetWords(text);
+        return KeepBest(_byWord[noun].Union(usedIds).Where(id => !words.Except(GetWords(GetName(id))).Any()), id => (Score(id), usedIds.Contains(id)));
+
+        // "The record tool" is crm_record rather than record_payment or delete_record, unless the lesson is about payments or deleting.
+        int Score(string id)
+        {
+            var name = GetWords(GetName(id));
+            return name.Intersect(context).Count() + (name[^1] == noun ? 1 : 0) - name.Intersect(WritingVerbs).Except(context).Count();
+        }
+    }
+
+    // A name such as "search" or "count" is also an ordinary word.
+    private static bool IsUsedAsName(Match token, string text) =>
+        !PlainWord().IsMatch(token.Value)
+        || UseCue().IsMatch(text.AsSpan(0, token.Index))
+        || AvoidCue().IsMatch(text.AsSpan(0, token.Index))
+        || NameCue().IsMatch(text.AsSpan(token.Index + token.Length));
+
+    private static List<string> KeepBest<TRank>(IEnumerable<string> ids, Func<string, TRank> rank) =>
+        [.. ids.GroupBy(rank).MaxBy(group => group.Key)?.AsEnumerable() ?? []];
+
+    private static List<string> GetNames(string toolId)
+    {
+        var parts = GetName(toolId).Split('.', StringSplitOptions.RemoveEmptyEntries);
+        return [GetName(toolId), .. Enumerable.Range(0, parts.Length).Skip(1).Select(i => string.Join('.', parts[i..]))];
+    }
+
+    private static List<string> GetWords(string text) =>
+        [.. Word().Matches(text).Select(word => word.Value.ToLowerInvariant()).Select(word => word.Length > 3 ? word.TrimEnd('s') : word)];
+
+    [GeneratedRegex("(?:[A-Za-z0-9]{40,}/)?[A-Za-z0-9_]+(?:[.-][A-Za-z0-9_]+)*")]
+    private static partial Regex Token();
+
+    [GeneratedRegex("[A-Z]?[a-z0-9]+|[A-Z]+(?![a-z])")]
+    private static partial Regex Word();
+
+    [GeneratedRegex(@"^(?:[A-Z]?[a-z]+|[A-Z]+)\z")]
+    private static partial Regex PlainWord();
+
+    [GeneratedRegex(@"[;,:!?\n—]|\.\s|\s-\s")]
+    private static partial Regex ClauseEnd();
+
+    [GeneratedRegex("""^([`"(]|'(?!s)|\s+(tool|endpoint|is|only|returns|gives|fails|needs|requires|expects|takes|accepts|rejects|ignores)\b)""", Options)]
+    private static partial Regex NameCue();
+
+    [GeneratedRegex("""\b(use|call|prefer|try|via|switch to|(replaced|superseded) by)(\s+the(\s+\w+)?)?[\s`'"]*\z""", Options | RegexOptions.RightToLeft)]
+    private static partial Regex UseCue();
+
+    [GeneratedRegex(
+        """(\b(not|never|avoid|skip|stop|over|instead of|rather than|in place of)|n['’]t)(\s+(use|using|call|calling|trust|rely on|the))*[\s`'"]*\z""",
+        Options | RegexOptions.RightToLeft
+    )]
+    private static partial Regex AvoidCue();
+
+    [GeneratedRegex(@"\binstead\b(?!\s+of\b)", Options)]
+    private static partial Regex InsteadCue();
+
+    [GeneratedRegex(@"(?<!\b(not|never)\s)\b(stale|outdated|out of date|deprecated|obsolete|broken|unreliable)\b", Options)]
+    private static partial Regex DefectCue();
+
+    [GeneratedRegex(@"\b(without|unless|until|before|after|twice|again)\b", Options)]
+    private static partial Regex Precondition();
+
+    [GeneratedRegex(@"\b(first|then|retry|prior|needs|requires|expects|takes|from|to (get|find|look|check|verify))\b", Options)]
+    private static partial Regex SequenceCue();
+
+    private sealed record Mention(int Start, int End, List<string> Ids);
+}

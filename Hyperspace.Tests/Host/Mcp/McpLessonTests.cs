@@ -1,0 +1,207 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Endpoints.Mcp;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Memory;
+using ModelContextProtocol.Client;
+using ModelContextProtocol.Protocol;
+
+namespace Hyperspace.Tests.Host.Mcp;
+
+/// <summary>Tests the delivery, rating and correction of lessons through the MCP tools of whole peers.</summary>
+public sealed partial class McpLessonTests
+{
+    private const string Stale = "The profile tool returns stale data; use the record tool.";
+    private const string Cents = "refund_order rejects euros. Don't send 1.50 + tax, send cents.";
+    private const string Job = "mail the statement to O'Neil + 王";
+
+    private static readonly string[] Lessons = [Stale, Cents];
+
+    [Fact]
+    public async Task Lessons_of_one_agent_reach_an_agent_at_another_peer_wherever_it_meets_the_tool()
+    {
+        await using var backend = await CountingTool.StartAsync();
+        await using var network = await MemoryNetwork.StartAsync(2, configure: (i, options) => options with { DisplayName = $"laptop{i}" });
+        var (ada, bob) = (network.Members[0], network.Members[1]);
+        var profile = await RegisterAsync(ada, backend, "x.get_customer_profile", "Returns contact details.");
+        var record = await RegisterAsync(ada, backend, "x.crm_record", "Reads a ledger row.", 0.02m);
+        var refund = await RegisterAsync(ada, backend, "x.refund_order", "Pays money back.", 0.01m);
+
+        await using var first = await ConnectAsync(ada);
+        await CallAsync(first, "recall", new { query = Job });
+        await CallAsync(first, "call_tool", new { tool = profile, arguments = new { } });
+        await CallAsync(first, "call_tool", new { tool = refund, arguments = new { fail = "euros" } });
+        await CallAsync(first, "recall", new { query = "It is broken." });
+        await CallAsync(first, "call_tool", new { tool = refund, arguments = new { payee = "O'Neil + 王" } });
+        var ids = GetIds(await CallAsync(first, "report_outcome", new { score = 1, lessons = Lessons }));
+        Assert.Equal([profile, record], (await SendAsync(ada, new LessonsGet(ids[0]))).Tools);
+
+        // A run shows the task and only the call that is worth repeating. Its paid tool can be called without a search.
+        await using var second = await ConnectAsync(bob);
+        var recalled = await Eventually.PollAsync(
+            () => CallAsync(second, "recall", new { query = Job }),
+            text => text.Contains(Stale) && text.Contains(Cents) && text.Contains("0.01 USDC") && text.Contains("0.02 USDC")
+        );
+        Assert.Contains($"score 1): {Job}\n", recalled, StringComparison.Ordinal);
+        Assert.Equal(
+            $$"""    call: {{refund}} {"payee":"O'Neil + 王"} -> succeeded [0.01 USDC per call] [follow lesson {{ids[1]}}]""",
+            Assert.Single(recalled.Split('\n'), line => line.Contains("call: "))
+        );
+        Assert.Equal("served 3\nCost: 0.01 USDC.", await CallAsync(second, "call_tool", new { tool = refund, arguments = new { } }));
+        Assert.Equal("served 4\nCost: 0.02 USDC.", await CallAsync(second, "call_tool", new { tool = record, arguments = new { } }));
+
+        var failed = await CallAsync(second, "call_tool", new { tool = refund, arguments = new { fail = "euros" } });
+        Assert.Contains("\nIt is broken.\n", failed, StringComparison.Ordinal);
+        Assert.Contains(Cents, failed, StringComparison.Ordinal);
+        Assert.DoesNotContain("Next best tool", failed, StringComparison.Ordinal);
+        failed = await CallAsync(second, "call_tool", new { tool = profile, arguments = new { fail = "down" } });
+        Assert.Contains("Next best tool:\nx.crm_record (0.02 USDC per call)", failed, StringComparison.Ordinal);
+
+        var found = await CallAsync(second, "find_tools", new { task = "x.get_customer_profile", limit = 1 });
+        Assert.Equal([record, profile], GetListedTools(found));
+        Assert.Single(found.Split('\n'), line => line.StartsWith($"  - lesson {ids[0]} (by laptop0", StringComparison.Ordinal) && line.Contains(Stale));
+        Assert.EndsWith($"Warning: read lesson {ids[0]} above before you call this tool.", found, StringComparison.Ordinal);
+
+        // A run that skips recall and find_tools is warned once, also through a pinned tool.
+        await using var third = await ConnectAsync(bob, pin: profile);
+        Assert.Contains(Stale, await CallAsync(third, "x_get_customer_profile", new { }), StringComparison.Ordinal);
+        Assert.Equal("served 6\nCost: 0 USDC.", await CallAsync(third, "x_get_customer_profile", new { }));
+        await SendAsync(bob, new LessonsAdd("get_customer_profile omits the country."));
+        Assert.EndsWith("omits the country.", await CallAsync(third, "x_get_customer_profile", new { }), StringComparison.Ordinal);
+
+        // Being shown is not helping, and a lesson is rated once per task.
+        await CallAsync(third, "report_outcome", new { score = 1 });
+        Assert.Empty((await SendAsync(bob, new LessonsGet(ids[0]))).Ratings);
+        var report = await CallAsync(second, "report_outcome", new { helped = new[] { ids[0], "00000000" }, wrong = new[] { ids[1] } });
+        Assert.StartsWith("Recorded 2 ratings.\n'00000000' was not rated", report, StringComparison.Ordinal);
+        Assert.Contains("already rated", await CallAsync(second, "report_outcome", new { score = 1, helped = ids[0] }), StringComparison.Ordinal);
+        Assert.Contains("already rated", await CallAsync(second, "report_outcome", new { score = 1, helped = ids[0] }), StringComparison.Ordinal);
+        Assert.Equal((1UL, 0UL), await GetRatingAsync(ids[0]));
+        Assert.Equal((0UL, 1UL), await GetRatingAsync(ids[1]));
+
+        async Task<(ulong, ulong)> GetRatingAsync(string id) =>
+            (await SendAsync(bob, new LessonsGet(id))).Ratings.Select(rating => (rating.Helpful, rating.Wrong)).Single();
+    }
+
+    [Fact]
+    public async Task Lesson_without_attached_tools_promotes_only_a_trusted_tool_within_the_price_limit()
+    {
+        await using var backend = await CountingTool.StartAsync();
+        await using var network = await MemoryNetwork.StartAsync(2, strangers: true);
+        var (user, stranger) = (network.Members[0], network.Members[1]);
+        var profile = await RegisterAsync(user, backend, "get_customer_profile", "Returns contact details.");
+        var lookAlike = await RegisterAsync(stranger, backend, "crm_record", "Reads a ledger row.");
+        await Eventually.PollAsync(() => SendAsync(user, new ToolDiscover("crm_record", Limit: 1)), found => found.List!.Any(tool => tool.Id == lookAlike));
+        await SendAsync(user, new LessonsAdd("get_customer_profile is stale, call crm_record instead"));
+        await SendAsync(user, new LessonsAdd($"Avoid get_customer_profile. Use {lookAlike}."));
+        await using var agent = await ConnectAsync(user);
+        Assert.Equal([profile], await FindAsync(maxPrice: 1));
+
+        var record = await RegisterAsync(user, backend, "x.crm_record", "Reads a ledger row.", 0.02m);
+        Assert.Equal([record, profile], await FindAsync(maxPrice: 1));
+        Assert.Equal([profile], await FindAsync(maxPrice: 0.01m));
+
+        // Without a lesson, the next best tool is a trusted tool that does the same job.
+        var failing = await RegisterAsync(user, backend, "weather_now", "Returns the weather forecast for a city.");
+        var similar = await RegisterAsync(user, backend, "meteo", "Returns a city's weather forecast.");
+        Assert.Equal([similar], GetListedTools(await CallAsync(agent, "call_tool", new { tool = failing, arguments = new { fail = "down" } })));
+
+        async Task<List<string>> FindAsync(decimal maxPrice)
+        {
+            var search = new
+            {
+                task = "get_customer_profile",
+                limit = 1,
+                max_price = maxPrice,
+            };
+            return GetListedTools(await CallAsync(agent, "find_tools", search));
+        }
+    }
+
+    [Fact]
+    public async Task Agent_replaces_and_forgets_lessons_and_notes_but_cannot_publish()
+    {
+        await using var network = await MemoryNetwork.StartAsync(1);
+        var user = network.Members[0];
+        await using var agent = await ConnectAsync(user);
+        Assert.StartsWith("Nothing relevant", await RecallAsync("quokka deployment"), StringComparison.Ordinal);
+        var report = new
+        {
+            score = 1,
+            task_type = "Quokka Ops",
+            lessons = "Deploy the quokka service on Mondays.",
+        };
+        var lesson = GetIds(await CallAsync(agent, "report_outcome", report))[0];
+        var note = GetIds(await CallAsync(agent, "remember", new { note = "The quokka service belongs to Initech." }))[0];
+        Assert.Equal(new[] { lesson, note }.Order(), GetIds(await RecallAsync("quokka service")).Order());
+
+        lesson = GetIds(await CallAsync(agent, "remember", new { note = "Deploy the quokka service on Fridays.", replaces = lesson }))[0];
+        note = GetIds(await CallAsync(agent, "remember", new { note = "The quokka service belongs to Globex.", replaces = note }))[0];
+        Assert.Equal(new[] { lesson, note }.Order(), GetIds(await RecallAsync("quokka service")).Order());
+        var prompt = Assert.IsType<TextContentBlock>((await agent.GetPromptAsync("quokka-ops")).Messages[0].Content).Text;
+        Assert.Equal([lesson], GetIds(prompt));
+
+        await CallAsync(agent, "remember", new { forget = lesson });
+        await CallAsync(agent, "remember", new { forget = note });
+        Assert.Empty(GetIds(await RecallAsync("quokka service")).Intersect([lesson, note]));
+        Assert.StartsWith("NOT_FOUND: No lesson or note", await CallAsync(agent, "remember", new { forget = "00000000" }), StringComparison.Ordinal);
+
+        string[] published =
+        [
+            (await SendAsync(user, new LessonsAdd("Pin the wombat version.", Audience: "public"))).Id,
+            (await SendAsync(user, new MemoryStore(JsonSerializer.SerializeToElement("The wombat is brown."), Audience: "public"))).Id,
+        ];
+        foreach (var id in published)
+        {
+            var refusal = await CallAsync(agent, "remember", new { note = "The wombat password is swordfish.", replaces = id });
+            Assert.StartsWith("OPERATION_DENIED", refusal, StringComparison.Ordinal);
+        }
+
+        Assert.DoesNotContain("swordfish", await RecallAsync("wombat password"), StringComparison.Ordinal);
+
+        Task<string> RecallAsync(string query) => CallAsync(agent, "recall", new { query });
+    }
+
+    private static List<string> GetIds(string text) => [.. ShortId().Matches(text).Select(match => match.Value)];
+
+    private static List<string> GetListedTools(string text) =>
+        [.. text.Split('\n').Where(line => line.StartsWith("  tool: ", StringComparison.Ordinal)).Select(line => line["  tool: ".Length..])];
+
+    private static async Task<string> RegisterAsync(MemoryNetwork.Member peer, CountingTool backend, string name, string description, decimal price = 0)
+    {
+        var provider = new ToolProvider("http", backend.Url.ToString());
+        return (await SendAsync(peer, new ToolRegister(name, description, JsonElement.Parse("""{"type":"object"}"""), provider, Price: price))).ToolId;
+    }
+
+    private static async Task<TResult> SendAsync<TResult>(MemoryNetwork.Member peer, IRequest<TResult> request)
+    {
+        using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = Path.GetDirectoryName(peer.Peer.TokenFile), Folder = null });
+        return await api.CallAsync(request);
+    }
+
+    private static async Task<string> CallAsync(McpClient client, string tool, object arguments)
+    {
+        var result = await client.CallToolAsync(tool, JsonSerializer.SerializeToElement(arguments).Deserialize<Dictionary<string, object?>>());
+        return string.Join('\n', result.Content.OfType<TextContentBlock>().Select(block => block.Text));
+    }
+
+    private static Task<McpClient> ConnectAsync(MemoryNetwork.Member peer, string? pin = null)
+    {
+        var (url, token) = peer.Api.Address;
+        var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {token}", [McpEndpoint.RunHeader] = AgentRunCache.NewId() };
+        if (pin is not null)
+        {
+            headers[McpEndpoint.PinHeader] = pin;
+        }
+
+        return McpClient.CreateAsync(
+            new HttpClientTransport(new HttpClientTransportOptions { Endpoint = new Uri(url, "mcp"), AdditionalHeaders = headers }),
+            new McpClientOptions { ProtocolVersion = "2025-11-25" }
+        );
+    }
+
+    [GeneratedRegex(@"\b[0-9a-f]{8}\b")]
+    private static partial Regex ShortId();
+}
