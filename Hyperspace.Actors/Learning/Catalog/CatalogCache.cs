@@ -139,7 +139,6 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
             Status = (int)lesson.Status,
             Confirmations = lesson.Confirmations,
             Ratings = { lesson.Ratings.Select(ToRow) },
-            Confirmations = lesson.Confirmations,
             Aliases = { entry.Aliases },
         };
         if (lesson.LearntAt is { } learntAt)
@@ -192,7 +191,6 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
                 Confirmations = row.Confirmations,
                 IsGenerated = row.IsGenerated,
                 Status = (LessonStatus)row.Status,
-                Confirmations = row.Confirmations,
                 ReplacedBy = row.HasReplacedBy ? row.ReplacedBy : null,
                 Ratings = row.Ratings.Select(rating => new LessonRating(rating.PeerId, rating.Helpful, rating.Wrong)).ToArray(),
             }
