@@ -43,7 +43,7 @@ internal static class McpCommand
                 var warmUp = peer.WarmUpAsync(cancellationToken);
                 using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
                 await using var output = Console.OpenStandardOutput();
-                await new McpStdioProxy(input, output, peer).RunAsync(cancellationToken);
+                await new McpStdioProxy(input, output, peer, TimeProvider.System).RunAsync(cancellationToken);
                 return 0;
             }
         );

@@ -9,7 +9,7 @@ using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary>The <c>hyperspace mcp install</c> and <c>uninstall</c> commands, which edit a client's configuration. Changes are shown before they are made.</summary>
+/// <summary>The <c>hyperspace mcp install</c> and <c>uninstall</c> commands. Both show their changes to a client's configuration first.</summary>
 internal static class McpInstallCommand
 {
     private static string ClientNames => string.Join(", ", McpClientConfiguration.All.Select(c => c.Name));

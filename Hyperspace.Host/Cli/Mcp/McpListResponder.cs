@@ -12,14 +12,16 @@ namespace Hyperspace.Host.Cli.Mcp;
 /// </summary>
 /// <param name="peer">The forwarder that sends requests to the peer.</param>
 /// <param name="notify">Sends a notification, given its method and parameters, to the client.</param>
-internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObject, Task> notify) : IAsyncDisposable
+/// <param name="time">The clock for timeouts and polling.</param>
+internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObject, Task> notify, TimeProvider time) : IAsyncDisposable
 {
     private const string ToolsList = "tools/list";
     private const string SubscriptionMember = "io.modelcontextprotocol/subscriptionId";
     private const int MaxSubscriptions = 16;
 
-    // Claude Code, Codex and opencode allow 30 seconds for startup.
-    private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>The maximum wait for the peer's list. Clients typically allow 30 seconds for a server's whole startup.</summary>
+    public static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(10);
+
     private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(30);
 
@@ -132,8 +134,8 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
     /// <summary>Returns the peer's response, or null if the peer is unreachable or too slow.</summary>
     private async Task<JsonObject?> AskPeerAsync(JsonObject request, string method, string? revision, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(PeerTimeout);
+        using var deadline = new CancellationTokenSource(PeerTimeout, time);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
             return await peer.SendAsync(request, method, revision, timeout.Token).LastOrDefaultAsync(timeout.Token) is { } last
@@ -179,7 +181,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         {
             for (var interval = InitialPollInterval; ; interval = interval * 1.2 < MaxPollInterval ? interval * 1.2 : MaxPollInterval)
             {
-                await Task.Delay(interval, cancellationToken);
+                await Task.Delay(interval, time, cancellationToken);
                 if (
                     !await peer.IsReadyAsync(cancellationToken)
                     || GetItems(await AskPeerAsync(request, method, revision, cancellationToken), method) is not { } items

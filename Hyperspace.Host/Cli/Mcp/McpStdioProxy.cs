@@ -15,7 +15,8 @@ namespace Hyperspace.Host.Cli.Mcp;
 /// <param name="input">The reader for messages from the client.</param>
 /// <param name="output">The stream for messages to the client.</param>
 /// <param name="peer">The forwarder that sends requests to the peer.</param>
-internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarder peer)
+/// <param name="time">The clock for timeouts and progress notifications.</param>
+internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarder peer, TimeProvider time)
 {
     private const int MaxInFlight = 256;
     private const int ParseError = -32700;
@@ -30,7 +31,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
     /// <summary>Serves requests until the input ends and all in-flight requests have completed.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await using var lists = new McpListResponder(peer, NotifyAsync);
+        await using var lists = new McpListResponder(peer, NotifyAsync, time);
         var calls = new ConcurrentDictionary<Task, bool>();
         while (await input.ReadLineAsync(cancellationToken) is { } line)
         {
@@ -150,7 +151,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
     private async Task WaitForPeerAsync(JsonNode progressToken, CancellationToken cancellationToken)
     {
         var started = peer.StartAsync(cancellationToken);
-        for (var count = 1; await Task.WhenAny(started, Task.Delay(ProgressInterval, CancellationToken.None)) != started; count++)
+        for (var count = 1; await Task.WhenAny(started, Task.Delay(ProgressInterval, time, CancellationToken.None)) != started; count++)
         {
             // Progress must increase, so these values stay below the first one that the peer reports.
             var progress = new JsonObject

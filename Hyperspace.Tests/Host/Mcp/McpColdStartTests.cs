@@ -26,7 +26,7 @@ public sealed class McpColdStartTests(PeerProcessFixture peer) : IClassFixture<P
         var (input, output) = (new Pipe(), new Pipe(new PipeOptions(pauseWriterThreshold: 0)));
         (_input, _output) = (new StreamWriter(input.Writer.AsStream()) { AutoFlush = true }, new StreamReader(output.Reader.AsStream()));
         _forwarder = new McpForwarder(_directory, AgentRunCache.NewId(), null, _pins, StartPeerAsync);
-        var proxy = new McpStdioProxy(new StreamReader(input.Reader.AsStream()), output.Writer.AsStream(), _forwarder);
+        var proxy = new McpStdioProxy(new StreamReader(input.Reader.AsStream()), output.Writer.AsStream(), _forwarder, new FastTime());
         _running = Task.WhenAll(_forwarder.WarmUpAsync(CancellationToken.None), proxy.RunAsync(CancellationToken.None));
         return Task.CompletedTask;
     }
@@ -86,12 +86,13 @@ public sealed class McpColdStartTests(PeerProcessFixture peer) : IClassFixture<P
     public async Task Tool_list_waits_for_pinned_tools_if_the_client_receives_no_notifications()
     {
         _pins.Add($"{peer.PeerId}/awaited");
+        await RegisterAsync("awaited");
         _isStateless = true;
         var list = await SendAsync("tools/list", []);
         await RequestAsync("prompts/list");
         _mayStart.SetResult();
-        await ReceiveAsync(message => (int?)message["id"] == list);
-        Assert.True(_received.FindIndex(message => (int?)message["id"] == list) > _received.FindIndex(message => (int?)message["id"] == list + 1));
+        var tools = (await ReceiveAsync(message => (int?)message["id"] == list))["result"]!["tools"]!.AsArray();
+        Assert.Contains(tools, tool => (string?)tool!["name"] == "awaited");
     }
 
     [Fact]
@@ -196,5 +197,12 @@ public sealed class McpColdStartTests(PeerProcessFixture peer) : IClassFixture<P
         }
 
         return _received.Find(match)!;
+    }
+
+    /// <summary>Shortens the proxy's delays. The wait for the peer's list never times out, so that a busy machine cannot change a result.</summary>
+    private sealed class FastTime : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime == McpListResponder.PeerTimeout ? Timeout * 2 : dueTime / 10, period);
     }
 }

@@ -3,7 +3,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
-/// <summary>The <c>hyperspace</c> entry in a client's list of MCP servers. Only its command line is managed, and all other settings belong to the user.</summary>
+/// <summary>The <c>hyperspace</c> entry in a client's list of MCP servers. Settings other than the command line belong to the user.</summary>
 internal sealed class ServerEntryFeature : IClientFeature
 {
     private const string ServerName = "hyperspace";
