@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Endpoints.Mcp;
 using ModelContextProtocol;
 
@@ -139,7 +140,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         try
         {
             return await peer.SendAsync(request, method, revision, timeout.Token).LastOrDefaultAsync(timeout.Token) is { } last
-                ? JsonNode.Parse(last) as JsonObject
+                ? StrictJson.ParseNode(last) as JsonObject
                 : null;
         }
         catch (Exception e)
