@@ -58,6 +58,12 @@ internal static class RecallQualityPart
                 texts[lesson.Id] = (await peer.Api.CallAsync("learning.reflect", request, cancellationToken))!["bullets"]![0]!["text"]!.GetValue<string>();
             }
 
+            // An older build finds only the task types whose context has been requested.
+            foreach (var subject in LessonData.Lessons.Select(lesson => lesson.Subject).Distinct())
+            {
+                await peer.Api.CallAsync("learning.context", new JsonObject { ["taskType"] = subject }, cancellationToken);
+            }
+
             var figures = new List<Figure>();
             foreach (var set in sets)
             {
