@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -29,7 +30,7 @@ internal static partial class ReadableJson
     {
         try
         {
-            using var document = JsonDocument.Parse(text);
+            using var document = StrictJson.Parse(text);
             return true;
         }
         catch (JsonException)

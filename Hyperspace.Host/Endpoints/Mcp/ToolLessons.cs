@@ -102,15 +102,19 @@ internal sealed class ToolLessons
     private static IEnumerable<(string Id, ToolMentions Mentions)> Select(List<BulletView> lessons, string toolId, Lazy<ToolMentionParser> parser)
     {
         var mayName = ToolMentionParser.CreateFilter(toolId);
-        return lessons
+        var matches = lessons
             .Where(lesson => lesson.Tools.Any(tool => tool.Id == toolId) || mayName(lesson.Text))
             .OrderBy(lesson => lesson.IsGenerated)
             .ThenByDescending(lesson => lesson.Ratings.Sum(rating => (decimal)rating.Helpful - rating.Wrong))
             .ThenByDescending(lesson => lesson.LearntAt)
             .DistinctBy(lesson => lesson.Text)
-            .Select(lesson => (lesson.Id, Mentions: Parse(parser.Value, lesson.Text, [.. lesson.Tools.Select(tool => tool.Id)])))
+            .Select(lesson => (lesson.Id, lesson.IsGenerated, Mentions: Parse(parser.Value, lesson.Text, [.. lesson.Tools.Select(tool => tool.Id)])))
             .Where(match => match.Mentions.Tools.Contains(toolId))
-            .Take(MaxLessonsPerTool);
+            .Take(MaxLessonsPerTool)
+            .ToList();
+
+        // A generated lesson only guesses at a cause, which a reported lesson states.
+        return matches.TakeWhile(match => match.IsGenerated == matches[0].IsGenerated).Select(match => (match.Id, match.Mentions));
     }
 
     private static ToolMentions Parse(ToolMentionParser parser, string text, IReadOnlyList<string> attachedIds)
