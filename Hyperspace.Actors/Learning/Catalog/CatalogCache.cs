@@ -140,6 +140,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
             Confirmations = lesson.Confirmations,
             Ratings = { lesson.Ratings.Select(ToRow) },
             Aliases = { entry.Aliases },
+            Sources = { lesson.Sources },
         };
         if (lesson.LearntAt is { } learntAt)
         {
@@ -181,7 +182,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
     private static LessonEntry ToEntry(string taskType, CachedLesson row) =>
         new(
             taskType,
-            new BulletView(row.Id, row.Section, row.Text, row.Helpful, row.Harmful, row.Score, [], row.Authors)
+            new BulletView(row.Id, row.Section, row.Text, row.Helpful, row.Harmful, row.Score, row.Sources.ToArray(), row.Authors)
             {
                 LearntAt = row.HasLearntMs ? DateTimeOffset.FromUnixTimeMilliseconds(row.LearntMs) : null,
                 Author = row.Author,

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Learning.Catalog;
 /// <param name="CreatedAt">The time at which the entry was signed, by the author's clock.</param>
 public abstract record CatalogEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt);
 
-/// <summary>A lesson in the <see cref="LessonCatalog"/>. The catalog does not hold or compare the lesson's sources.</summary>
+/// <summary>A lesson in the <see cref="LessonCatalog"/>. A generated lesson has no sources here, because they change with every run.</summary>
 public sealed record LessonEntry(string TaskType, BulletView Lesson)
     : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch)
 {
@@ -24,6 +24,7 @@ public sealed record LessonEntry(string TaskType, BulletView Lesson)
         other is not null
         && TaskType == other.TaskType
         && Lesson with { Sources = other.Lesson.Sources, Tools = other.Lesson.Tools, Ratings = other.Lesson.Ratings } == other.Lesson
+        && Lesson.Sources.SequenceEqual(other.Lesson.Sources)
         && Lesson.Tools.SequenceEqual(other.Lesson.Tools)
         && Lesson.Ratings.SequenceEqual(other.Lesson.Ratings)
         && Aliases.SequenceEqual(other.Aliases);

@@ -24,7 +24,7 @@ internal sealed partial class PlaybookCuratorActor
     {
         var lessons = GetPlaybook()
             .All.Where(bullet => !bullet.IsHidden)
-            .Select(bullet => new LessonEntry(_state.TaskType, bullet.View with { Sources = [] })
+            .Select(bullet => new LessonEntry(_state.TaskType, bullet.View with { Sources = bullet.View.IsGenerated ? [] : bullet.View.Sources })
             {
                 Aliases = bullet.Members.Where(id => id != bullet.View.Id).ToArray(),
             });

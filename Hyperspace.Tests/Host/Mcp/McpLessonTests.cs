@@ -15,9 +15,10 @@ public sealed partial class McpLessonTests
 {
     private const string Stale = "The profile tool returns stale data; use the record tool.";
     private const string Cents = "refund_order rejects euros. Don't send 1.50 + tax, send cents.";
+    private const string Unrelated = "Accounting closes at noon.";
     private const string Job = "mail the statement to O'Neil + 王";
 
-    private static readonly string[] Lessons = [Stale, Cents];
+    private static readonly string[] Lessons = [Stale, Cents, Unrelated];
 
     [Fact]
     public async Task Lessons_of_one_agent_reach_an_agent_at_another_peer_wherever_it_meets_the_tool()
@@ -42,7 +43,7 @@ public sealed partial class McpLessonTests
         await using var second = await ConnectAsync(bob);
         var recalled = await Eventually.PollAsync(
             () => CallAsync(second, "recall", new { query = Job }),
-            text => text.Contains(Stale) && text.Contains(Cents) && text.Contains("0.01 USDC") && text.Contains("0.02 USDC")
+            text => text.Contains(Stale) && text.Contains(Cents) && text.Contains(Unrelated) && text.Contains("0.01 USDC") && text.Contains("0.02 USDC")
         );
         Assert.Contains($"score 1): {Job}\n", recalled, StringComparison.Ordinal);
         Assert.Equal(
