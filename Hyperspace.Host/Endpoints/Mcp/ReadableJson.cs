@@ -21,7 +21,7 @@ internal static partial class ReadableJson
         {
             "" => escape.Value,
             "\"" or "\\" => $"\\{text}",
-            [var c] when char.IsControl(c) || char.IsSurrogate(c) || c is '\u2028' or '\u2029' => escape.Value,
+            [var c] when char.IsControl(c) || c is '\u2028' or '\u2029' => escape.Value,
             _ => text,
         };
     }

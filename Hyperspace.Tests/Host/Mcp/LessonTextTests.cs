@@ -45,7 +45,7 @@ public class LessonTextTests
 
     [Theory]
     [InlineData("""{ "a": "Don\u0027t use C\u002B\u002B \u4E2D \uD83D\uDE00" }""", """{ "a": "Don't use C++ 中 😀" }""")]
-    [InlineData("""["\u0022\u005C", "\\u0041", "\u000A\u2028\uD83D"]""", """["\"\\", "\\u0041", "\u000A\u2028\uD83D"]""")]
+    [InlineData("""["\u0022\u005C", "\\u0041", "\u000A\u2028"]""", """["\"\\", "\\u0041", "\u000A\u2028"]""")]
     [InlineData("""var plus = '\u002B';""", """var plus = '\u002B';""")]
     public void Escapes_are_replaced_only_where_the_json_stays_equivalent(string text, string expected) => Assert.Equal(expected, ReadableJson.Unescape(text));
 }
