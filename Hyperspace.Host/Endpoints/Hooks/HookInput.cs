@@ -35,7 +35,7 @@ internal sealed partial record HookInput(string Session, string? Folder, string 
         var tool = input.FindString("tool_name") ?? "";
         var response = input.FindMember("tool_response") ?? default;
         var geminiError = client == "gemini" ? response.FindMember("error")?.FindString("message") : null;
-        var error = input.FindString("error") ?? geminiError ?? (response.IsTrue("isError") ? response.FindMember("content").JoinTextBlocks() : null);
+        var error = input.FindString("error") ?? geminiError;
         if (OwnTool().Match(tool) is { Success: true } own)
         {
             return own.Groups[1].Value == "report_outcome" && error is null

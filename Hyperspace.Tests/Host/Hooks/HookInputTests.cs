@@ -62,12 +62,13 @@ public class HookInputTests
     public void Own_tools_count_as_reports_or_shown_lessons_and_never_as_failures(string client, string prefix)
     {
         var lesson = new RecalledItem("lesson", "1a2b3c4d5e", "1a2b3c4d", "Retry.", 1, "ada", null, default, null, false, 0, null, null);
-        var failure = new { isError = true, content = new[] { new { text = $"Failed.\n{LessonText.Format(lesson)}" } } };
+        var text = $"Lessons:\n{LessonText.Format(lesson)}";
 
-        Assert.Equal(["1a2b3c4d"], Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "call_tool", failure)).ShortIds.Distinct());
-        Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "report_outcome", failure));
+        Assert.Equal(["1a2b3c4d"], Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "recall", new[] { new { text } })).ShortIds);
+        Assert.Equal(["1a2b3c4d"], Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "call_tool", null, error: text)).ShortIds);
+        Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "report_outcome", null, error: "Nothing to record."));
         Assert.IsType<HookEvent.OutcomeReported>(Parse(client, prefix + "report_outcome", "Recorded."));
-        Assert.IsType<HookEvent.ToolFailed>(Parse(client, "mcp__shop__order", failure));
+        Assert.IsType<HookEvent.ToolFailed>(Parse(client, "mcp__shop__order", null, error: text));
     }
 
     [Theory]
@@ -78,7 +79,7 @@ public class HookInputTests
     public void Input_without_a_session_or_a_relevant_event_is_ignored(string json) =>
         Assert.Null(HookInput.Parse("claude", JsonSerializer.Deserialize<JsonElement>(json)));
 
-    private static HookEvent? Parse(string client, string tool, object response, string? transcript = null)
+    private static HookEvent? Parse(string client, string tool, object? response, string? transcript = null, string? error = null)
     {
         var input = new
         {
@@ -89,6 +90,7 @@ public class HookInputTests
             tool_use_id = "call",
             tool_input = new { command = "make" },
             tool_response = response,
+            error,
         };
         return HookInput.Parse(client, JsonSerializer.SerializeToElement(input))?.Event;
     }

@@ -28,7 +28,7 @@ export const Hyperspace = async ({ directory }) => {
     "tool.execute.after": async ({ tool, sessionID, args }, result) => {
       const error = tool === "bash" && result?.metadata?.exit !== 0 ? result?.output : undefined;
       // The peer reads only the results of its own tools.
-      const response = tool.startsWith("hyperspace_") || result?.isError ? result : undefined;
+      const response = tool.startsWith("hyperspace_") ? result : undefined;
       const text = await send(sessionID, "PostToolUse", { tool_name: tool, tool_input: { command: args?.command }, tool_response: response, error });
       if (text && Array.isArray(result?.content)) result.content.push({ type: "text", text });
       else if (text && typeof result?.output === "string") result.output += text;
