@@ -7,7 +7,7 @@ namespace Hyperspace.Benchmarks.Lessons;
 /// <summary>The <c>lessons</c> command, which measures the quality and the latency of lesson retrieval.</summary>
 internal static class LessonsCommand
 {
-    private static readonly string[] Parts = ["quality", "latency"];
+    private static readonly string[] Parts = ["quality", "latency", "hooks"];
     private static readonly string[] Sets = [LessonData.Development, LessonData.HeldOut];
 
     public static Command Create(Option<bool> json)
@@ -54,6 +54,11 @@ internal static class LessonsCommand
                 if (parts.Contains("latency"))
                 {
                     figures.AddRange(await RecallLatencyPart.RunAsync(parsed.GetValue(lessons), progress, cancellationToken));
+                }
+
+                if (parts.Contains("hooks"))
+                {
+                    figures.AddRange(await HookLatencyPart.RunAsync(progress, cancellationToken));
                 }
 
                 var report = new FigureReport(figures);

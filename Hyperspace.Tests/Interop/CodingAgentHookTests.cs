@@ -44,7 +44,7 @@ public sealed class CodingAgentHookTests(PeerProcessFixture peer) : IClassFixtur
         Assert.Equal([0, 1, 1, 1, 1, 1, 1], Count(result, ErrorLesson));
         Assert.Equal([0, 0, 0, 0, 1, 1, 1], Count(result, HookResponder.LessonRequest));
         Assert.Equal([0, 0, 0, kind == CodingAgentKind.Gemini ? 0 : 1, 1, 1, 1], Count(result, ReadLesson));
-        Assert.DoesNotContain(0, Count(result, "lessons with the hyperspace MCP tools"));
+        Assert.DoesNotContain(0, Count(result, "hyperspace-lessons"));
     }
 
     [ThoroughTheory]

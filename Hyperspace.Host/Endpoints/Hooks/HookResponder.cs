@@ -38,8 +38,8 @@ internal sealed class HookResponder(IHyperspaceApi api) : IDisposable
             decision.Fixed is null
                 ? null
                 : $"{LessonRequest} ({decision.Fixed.Name}). If the cause could affect other agents, call the hyperspace tool report_outcome before you "
-                    + "finish, with one lesson that quotes the error and states the fix. If a lesson that you were shown solved it, report that lesson's ID "
-                    + "as helpful instead. Report nothing for a typo or a bug in code that you just wrote.",
+                    + "finish, with one lesson that quotes the error and states the fix. If a lesson that you were shown solved it, pass that lesson's ID "
+                    + "in 'helped' instead. Report nothing for a typo or a bug in code that you just wrote.",
         ];
         return string.Join("\n\n", parts.OfType<string>());
     }

@@ -38,7 +38,7 @@ public sealed class HookInstallTests : IDisposable
         var installed = File.ReadAllText(path);
         Assert.Equal(hooks, installed.Split(HookCommand.Marker + client).Length - 1);
         Assert.Equal(client != "opencode", installed.Contains("/* Also mine. */", StringComparison.Ordinal));
-        Assert.Single(ReadAll().Keys, name => name.EndsWith(Path.Combine("skills", "hyperspace", "SKILL.md"), StringComparison.Ordinal));
+        Assert.Single(ReadAll().Keys, name => name.EndsWith(Path.Combine("skills", "hyperspace-lessons", "SKILL.md"), StringComparison.Ordinal));
 
         CreateInstaller(client).Install(GetServer("second"));
         Assert.Equal(installed.Replace("first", "second", StringComparison.Ordinal), File.ReadAllText(path));
@@ -76,7 +76,11 @@ public sealed class HookInstallTests : IDisposable
     [Fact]
     public void Users_skill_and_plugin_with_the_same_name_are_kept()
     {
-        string[] paths = [WriteFile(".config/opencode/skills/hyperspace/SKILL.md", "Mine."), WriteFile(".config/opencode/plugins/hyperspace.js", "Mine.")];
+        string[] paths =
+        [
+            WriteFile(".config/opencode/skills/hyperspace-lessons/SKILL.md", "Mine."),
+            WriteFile(".config/opencode/plugins/hyperspace.js", "Mine."),
+        ];
 
         CreateInstaller("opencode").Install(GetServer("data"));
         CreateInstaller("opencode").Uninstall();
