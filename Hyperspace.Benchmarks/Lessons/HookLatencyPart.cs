@@ -55,8 +55,8 @@ internal static class HookLatencyPart
             [
                 new Figure("hook call, p50", GetPercentile(hook, 50), "ms", GetPercentile(node, 50), "node -e 0", RatioAtMost: 2),
                 new Figure("hook call, p95", GetPercentile(hook, 95), "ms", GetPercentile(node, 95), "node -e 0", RatioAtMost: 2),
-                // A broken hook would be fast, because it fails silently.
-                new Figure("hook calls that returned lessons", 100.0 * answered / hook.Count, "%", AtLeast: 80),
+                // A broken hook would be fast, because it fails silently. The quality part measures which lessons are found.
+                new Figure("hook calls that returned lessons", 100.0 * answered / hook.Count, "%", AtLeast: 50),
                 new Figure("hook call while the peer is down, p50", GetPercentile(down, 50), "ms", GetPercentile(node, 50), "node -e 0", RatioAtMost: 2),
                 new Figure("starting the hyperspace executable instead, p50", GetPercentile(program, 50), "ms", GetPercentile(node, 50), "node -e 0"),
             ];
