@@ -379,6 +379,8 @@ class Circle(Record):
     """Whether the runs that agents report over MCP include tool results."""
     folders: List[str]
     """The project folders that use this circle by default."""
+    review_lessons: bool
+    """Whether members' new lessons need an admin's approval."""
 
 
 class CircleInvitation(Record):
@@ -775,6 +777,59 @@ class KnownTaskType(Record):
     """The relevance of the name to the query, from 0 to 1. The score is 1 if the request had no query."""
 
 
+class Lesson(Record):
+    """A lesson: advice that an agent or a person recorded, or that was derived from runs."""
+
+    id: str
+    """The lesson's ID, which is the same on every peer."""
+    text: str
+    """The advice."""
+    task_type: str
+    """The lesson's tag."""
+    author: str
+    """The author's peer ID."""
+    author_name: Optional[str]
+    """The author's display name, or null if it is unknown."""
+    created_at: str
+    """The time at which the lesson was recorded, by the author's clock."""
+    project: Optional[str]
+    """The repository in which the lesson was learned, or null if it is unknown."""
+    audience: str
+    """The lesson's audience: "private", "public" or a circle's name."""
+    status: str
+    """"active", "pending" (awaiting review) or "replaced"."""
+    replaced_by: Optional[str]
+    """The ID of the lesson that replaces this lesson, or null if there is none."""
+    generated: bool
+    """Whether the lesson was derived from runs."""
+    tools: List[str]
+    """The IDs of the network tools that the lesson is about."""
+    tool_changed: bool
+    """Whether the definition of one of those tools has changed since the lesson was recorded."""
+    ratings: List[PeerRating]
+    """The peers whose agents used the lesson, with their ratings."""
+
+
+class LessonPage(Record):
+    """A page of lessons."""
+
+    lessons: List[Lesson]
+    """The lessons."""
+    total: int
+    """The number of lessons that match the filter."""
+
+
+class LessonReview(Record):
+    """The result of a review."""
+
+    id: str
+    """The lesson's ID."""
+    approved: bool
+    """Whether the lesson was approved."""
+    audience: str
+    """The name of the circle."""
+
+
 class ListedSession(Record):
     """A summary of a session, as returned by state.list."""
 
@@ -865,6 +920,8 @@ class NotePreview(Record):
     """The tags, which are not redacted."""
     recipients: str
     """A description of the peers that would be able to read the note."""
+    project: Optional[str]
+    """The name of the repository that is stored with the note, or null if there is none."""
 
 
 class NotedTask(Record):
@@ -968,6 +1025,19 @@ class PeerName(Record):
     """Whether the peer is this peer."""
 
 
+class PeerRating(Record):
+    """The ratings that one peer's agents gave a lesson."""
+
+    peer_id: str
+    """The peer's ID."""
+    name: Optional[str]
+    """The peer's display name, or null if it is unknown."""
+    helpful: int
+    """The number of times that the lesson helped."""
+    wrong: int
+    """The number of times that the lesson was wrong."""
+
+
 class PeerReputation(Record):
     """This peer's assessment of another peer."""
 
@@ -1038,6 +1108,37 @@ class RatedPeers(Record):
     """The IDs of the rated peers."""
     gossiped: int
     """The number of ratings that were gossiped."""
+
+
+class RecalledItem(Record):
+    """A lesson, run or note that matches a query."""
+
+    kind: str
+    """"lesson", "run" or "note"."""
+    id: str
+    """The bullet ID, trajectory ID or note ID."""
+    short_id: str
+    """An 8-character ID to show to people and models."""
+    text: str
+    """A lesson's text, a run's input, or the matching passage of a note."""
+    relevance: float
+    """How well the item matches the query, from 0 to 1. 0 for a lesson that only concerns one of the requested tools."""
+    author: str
+    """The author's peer ID."""
+    author_name: Optional[str]
+    """The author's display name, or null if it is unknown."""
+    created_at: str
+    """The time at which the item was recorded, by the author's clock."""
+    project: Optional[str]
+    """The repository that the item comes from, or null if it is unknown."""
+    other_project: bool
+    """Whether the item comes from a different repository than the request's folder."""
+    confirmations: int
+    """The number of other reports of this item: the same lesson from other peers, and merged near-duplicates."""
+    lesson: Optional[Lesson]
+    """The details of a lesson, or null for other kinds."""
+    run: Optional[Run]
+    """The run, with shortened values, or null for other kinds."""
 
 
 class RecalledMemory(Record):
@@ -1641,11 +1742,14 @@ Discovery._records = {"tools": Tool, "tiers": DiscoveryTier}
 ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
+Lesson._records = {"ratings": PeerRating}
+LessonPage._records = {"lessons": Lesson}
 ListedSession._records = {"budget": Budget}
 PeerEvents._records = {"events": PeerEvent}
 PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork}
 PeerReputation._records = {"reasons": ReputationReason}
 PlaybookBullets._records = {"bullets": Bullet, "publicBullets": PublicBullet}
+RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
 RecordedRun._records = {"preview": RunPreview}
 Run._records = {"steps": KnownStep}
@@ -1678,6 +1782,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "learning.context",
         "learning.follow",
         "learning.playbook",
+        "learning.recall",
         "learning.taskTypes",
         "ledger.audit",
         "ledger.balances",
@@ -1687,6 +1792,10 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "ledger.settlements",
         "ledger.statement",
         "ledger.today",
+        "lessons.add",
+        "lessons.get",
+        "lessons.list",
+        "lessons.publish",
         "matrix.register",
         "matrix.search",
         "matrix.unregister",

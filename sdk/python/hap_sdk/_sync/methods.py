@@ -168,13 +168,14 @@ class BridgeMethods(Methods):
 class CircleMethods(Methods):
     """circle.*"""
 
-    def configure(self, name: str, share_results: bool) -> api.Circle:
-        """Changes this peer's settings for a circle.
+    def configure(self, name: str, *, share_results: Optional[bool] = None, review_lessons: Optional[bool] = None) -> api.Circle:
+        """Changes the settings of a circle. An omitted setting stays unchanged.
 
         name: The circle's name.
         share_results: Whether the runs that agents report over MCP include tool results when they are shared with the circle.
+        review_lessons: Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members.
         """
-        params = {"name": name, "shareResults": share_results}
+        params = {"name": name, "shareResults": share_results, "reviewLessons": review_lessons}
         return self._caller.call("circle.configure", params, api.Circle)
 
     def create(self, name: str) -> api.Circle:
@@ -313,7 +314,7 @@ class LearningMethods(Methods):
 
     def context(
         self,
-        task_type: str,
+        task_type: Optional[str] = None,
         *,
         input: Any = None,
         limit: Optional[int] = None,
@@ -326,7 +327,7 @@ class LearningMethods(Methods):
         """Returns trusted playbook advice, example runs and notes to use in the next run. Pass the returned context_id to
         self_improving.record_trajectory, so that this peer can learn whether the advice and examples helped.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         input: The input of the next run.
         limit: The maximum number of bullets to return. The result also contains up to 3 exemplars, or up to 8 if token_budget is set.
             Default: 8.
@@ -356,19 +357,42 @@ class LearningMethods(Methods):
         """Subscribes this peer to a task type's public runs and lessons. Every peer can see the subscription, which persists across
         restarts. Circle records arrive without a subscription.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized.
         """
         params = {"taskType": task_type}
         return self._caller.call("learning.follow", params, api.FollowedTaskType)
 
-    def playbook(self, task_type: str, *, include_public: Optional[bool] = None) -> api.PlaybookBullets:
+    def playbook(self, task_type: Optional[str] = None, *, include_public: Optional[bool] = None) -> api.PlaybookBullets:
         """Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         include_public: Whether to also return strangers' lessons, in public_bullets. Default: False.
         """
         params = {"taskType": task_type, "includePublic": include_public}
         return self._caller.call("learning.playbook", params, api.PlaybookBullets)
+
+    def recall(
+        self,
+        query: str,
+        *,
+        task_type: Optional[str] = None,
+        folder: Optional[str] = None,
+        token_budget: Optional[int] = None,
+        kinds: Optional[Sequence[str]] = None,
+        tools: Optional[Sequence[str]] = None,
+    ) -> List[api.RecalledItem]:
+        """Searches the text of the lessons, runs and notes of this peer, its circles and its trusted peers, across all task types. The
+        search is local. Items are ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant.
+
+        query: A task description or an error message.
+        task_type: A tag whose items are preferred. It does not restrict the search.
+        folder: The absolute path of the agent's working directory. Items from another repository rank lower and are marked.
+        token_budget: The maximum size of the returned text, in tokens. Default: 4000.
+        kinds: The kinds of items to return: "lesson", "run" or "note". The default is all kinds.
+        tools: Tool IDs. Lessons about these tools are returned even if they do not match the query.
+        """
+        params = {"query": query, "taskType": task_type, "folder": folder, "tokenBudget": token_budget, "kinds": kinds, "tools": tools}
+        return self._caller.call("learning.recall", params, api.RecalledItem)
 
     def reflect(
         self,
@@ -381,15 +405,15 @@ class LearningMethods(Methods):
         folder: Optional[str] = None,
         preview: Optional[bool] = None,
     ) -> api.RecordedLessons:
-        """Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) that were added or reinforced.
+        """Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights.
 
-        outcome: The outcome of the run.
+        outcome: The outcome of the run. It does not rate the insights: call lessons.rate for that.
         insights: The lessons learned from the run, one sentence each.
         execution: The run that produced the insights, as a trajectory ID or a free-form description.
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. Default: general.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         audience: The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay
             within that run's audience. Otherwise, the default is the default circle, or private if there is none.
-        folder: The absolute path of the agent's working directory, which selects the default circle.
+        folder: The absolute path of the agent's working directory, which selects the default circle and names the project.
         preview: Whether to return the data that would be shared, without recording anything. Default: False.
         """
         params = {
@@ -403,11 +427,11 @@ class LearningMethods(Methods):
         }
         return self._caller.call("learning.reflect", params, api.RecordedLessons)
 
-    def retract(self, task_type: str, id: str) -> api.Retraction:
+    def retract(self, task_type: Optional[str] = None, id: Optional[str] = None) -> api.Retraction:
         """Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays
         public.
 
-        task_type: The task type of the run or lesson.
+        task_type: The task type of the run or lesson. Default: general.
         id: The run's trajectory ID, or the lesson's bullet ID.
         """
         params = {"taskType": task_type, "id": id}
@@ -577,6 +601,107 @@ class LedgerMethods(Methods):
         return self._caller.call("ledger.today", {}, api.DailyUsage)
 
 
+class LessonsMethods(Methods):
+    """lessons.*"""
+
+    def add(
+        self,
+        text: str,
+        *,
+        task_type: Optional[str] = None,
+        replaces: Optional[str] = None,
+        tools: Optional[Sequence[str]] = None,
+        audience: Optional[str] = None,
+        folder: Optional[str] = None,
+        trajectory_id: Optional[str] = None,
+    ) -> api.Lesson:
+        """Records a lesson and sends it to its audience.
+
+        text: The lesson, in one or two sentences.
+        task_type: An optional tag. The default is "general". A correction always has the tag of the replaced lesson.
+        replaces: The ID, or a unique prefix, of a lesson that this lesson corrects. The new lesson has the same tag and audience. The
+            correction of a public lesson is published only if the audience is "public".
+        tools: The IDs of the network tools that the lesson is about.
+        audience: The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or
+            private.
+        folder: The absolute path of the agent's working directory, which selects the default circle and names the project.
+        trajectory_id: The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson.
+        """
+        params = {
+            "text": text,
+            "taskType": task_type,
+            "replaces": replaces,
+            "tools": tools,
+            "audience": audience,
+            "folder": folder,
+            "trajectoryId": trajectory_id,
+        }
+        return self._caller.call("lessons.add", params, api.Lesson)
+
+    def delete(self, id: str) -> api.Retraction:
+        """Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.
+
+        id: The lesson's ID, or a unique prefix.
+        """
+        params = {"id": id}
+        return self._caller.call("lessons.delete", params, api.Retraction)
+
+    def get(self, id: str) -> api.Lesson:
+        """Returns a lesson.
+
+        id: The lesson's ID, or a unique prefix of at least 6 characters.
+        """
+        params = {"id": id}
+        return self._caller.call("lessons.get", params, api.Lesson)
+
+    def list(
+        self,
+        *,
+        task_type: Optional[str] = None,
+        project: Optional[str] = None,
+        status: Optional[Literal["active", "pending", "replaced", null]] = None,
+        limit: Optional[int] = None,
+        offset: Optional[int] = None,
+    ) -> api.LessonPage:
+        """Lists the lessons of this peer, its circles and its trusted peers, newest first.
+
+        task_type: Selects the lessons with this tag.
+        project: Selects the lessons from this repository.
+        status: Selects the lessons with this status. The default is all statuses.
+        limit: The maximum number of lessons to return. Default: 50.
+        offset: The number of lessons to skip. Default: 0.
+        """
+        params = {"taskType": task_type, "project": project, "status": status, "limit": limit, "offset": offset}
+        return self._caller.call("lessons.list", params, api.LessonPage)
+
+    def publish(self, id: str, audience: str) -> api.Lesson:
+        """Sends one of this peer's lessons to a further audience.
+
+        id: The lesson's ID, or a unique prefix.
+        audience: "public" or a circle's name.
+        """
+        params = {"id": id, "audience": audience}
+        return self._caller.call("lessons.publish", params, api.Lesson)
+
+    def rate(self, id: str, rating: Literal["helpful", "wrong"]) -> api.Lesson:
+        """Reports that a lesson helped or was wrong. The rating goes to the lesson's audience.
+
+        id: The lesson's ID, or a unique prefix.
+        rating: The rating.
+        """
+        params = {"id": id, "rating": rating}
+        return self._caller.call("lessons.rate", params, api.Lesson)
+
+    def review(self, id: str, approve: bool) -> api.LessonReview:
+        """Approves or rejects a pending lesson. Only an admin of the lesson's circle can review it.
+
+        id: The lesson's ID, or a unique prefix.
+        approve: Whether the members' agents receive the lesson.
+        """
+        params = {"id": id, "approve": approve}
+        return self._caller.call("lessons.review", params, api.LessonReview)
+
+
 class MatrixMethods(Methods):
     """matrix.*"""
 
@@ -677,7 +802,7 @@ class MemoryMethods(Methods):
     ) -> api.ForgottenMemories:
         """Permanently deletes your notes from all peers. Pass exactly one of the parameters "id", "session_id" and "all".
 
-        id: The ID of the note to delete.
+        id: The ID of the note to delete, or its first 8 or more characters.
         session_id: The ID of the session whose notes to delete.
         all: Whether to delete all of your notes. Default: False.
         """
@@ -687,7 +812,7 @@ class MemoryMethods(Methods):
     def get(self, id: str) -> api.KeptMemory:
         """Returns one of your notes, a note of your circles or a public note, by ID.
 
-        id: The note ID.
+        id: The note ID. For an own or circle note, the first 8 characters are enough.
         """
         params = {"id": id}
         return self._caller.call("memory.get", params, api.KeptMemory)
@@ -719,7 +844,7 @@ class MemoryMethods(Methods):
         until: Optional[str] = None,
         limit: Optional[int] = None,
     ) -> List[api.RecalledMemory]:
-        """Searches notes by content and returns the best matches first.
+        """Searches notes by content and returns the best matches first. A replaced note follows its replacement.
 
         query: The natural-language search query.
         scope: The notes to search. "circles" searches your notes and the notes of your circles. "mine" searches your notes, and
@@ -758,6 +883,7 @@ class MemoryMethods(Methods):
         replaces: Optional[str] = None,
         audience: Optional[str] = None,
         preview: Optional[bool] = None,
+        folder: Optional[str] = None,
     ) -> api.StoredMemory:
         """Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns
         after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available
@@ -769,11 +895,13 @@ class MemoryMethods(Methods):
             notes that are not private. Default: False.
         tags: Tags to filter by in memory.recall.
         expires_at: The time at which the note is deleted automatically. If omitted, the note does not expire.
-        replaces: The ID of an older note of yours that this note supersedes. The older note is retained, and its replaced_by field
-            refers to the new note.
+        replaces: The ID, or its first 8 or more characters, of an older note of yours that this note supersedes. The older note is
+            retained, and its replaced_by field refers to the new note.
         audience: The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared".
         preview: Whether to only return the data that would leave this peer and its recipients, without storing anything. Default:
             False.
+        folder: The absolute path of the agent's working directory, which selects the default circle and names the note's project. A
+            public note has no project.
         """
         params = {
             "content": content,
@@ -784,6 +912,7 @@ class MemoryMethods(Methods):
             "replaces": replaces,
             "audience": audience,
             "preview": preview,
+            "folder": folder,
         }
         return self._caller.call("memory.store", params, api.StoredMemory)
 
@@ -1152,21 +1281,21 @@ class RpcMethods(Methods):
 class SelfImprovingMethods(Methods):
     """selfImproving.*"""
 
-    def curriculum(self, task_type: str, *, limit: Optional[int] = None) -> List[api.PracticeGoal]:
+    def curriculum(self, task_type: Optional[str] = None, *, limit: Optional[int] = None) -> List[api.PracticeGoal]:
         """Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal
         sometimes succeed and sometimes fail.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         limit: The maximum number of goals to return. Default: 10.
         """
         params = {"taskType": task_type, "limit": limit}
         return self._caller.call("selfImproving.curriculum", params, api.PracticeGoal)
 
-    def get(self, task_type: str, trajectory_id: str, *, full: Optional[bool] = None) -> api.Run:
+    def get(self, task_type: Optional[str] = None, trajectory_id: Optional[str] = None, *, full: Optional[bool] = None) -> api.Run:
         """Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true
         to fetch the complete run from its author or from a connected peer.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         trajectory_id: The trajectory ID: 64 lowercase hex digits.
         full: Whether to fetch the complete run if the stored run is truncated. Default: False.
         """
@@ -1175,9 +1304,9 @@ class SelfImprovingMethods(Methods):
 
     def preview(
         self,
-        task_type: str,
-        steps: Sequence[Union[api.RunStep, Record]],
-        reward: float,
+        task_type: Optional[str] = None,
+        steps: Optional[Sequence[Union[api.RunStep, Record]]] = None,
+        reward: Optional[float] = None,
         *,
         input: Any = None,
         output: Any = None,
@@ -1191,7 +1320,7 @@ class SelfImprovingMethods(Methods):
         """Previews the data that self_improving.record_trajectory would share, without recording anything. Returns the redacted run and
         a list of the redactions.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         steps: The steps of the run, in the same format as for self_improving.record_trajectory.
         reward: The reward of the run. Higher is better.
         input: The input of the run.
@@ -1219,11 +1348,11 @@ class SelfImprovingMethods(Methods):
         }
         return self._caller.call("selfImproving.preview", params, api.RunPreview)
 
-    def query(self, task_type: str, *, input: Any = None, limit: Optional[int] = None) -> List[api.Run]:
+    def query(self, task_type: Optional[str] = None, *, input: Any = None, limit: Optional[int] = None) -> List[api.Run]:
         """Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as
         untrusted.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         input: The task input to find similar runs for.
         limit: The maximum number of runs to return. Default: 10.
         """
@@ -1232,9 +1361,9 @@ class SelfImprovingMethods(Methods):
 
     def record_trajectory(
         self,
-        task_type: str,
-        steps: Sequence[Union[api.RunStep, Record]],
-        reward: float,
+        task_type: Optional[str] = None,
+        steps: Optional[Sequence[Union[api.RunStep, Record]]] = None,
+        reward: Optional[float] = None,
         *,
         input: Any = None,
         output: Any = None,
@@ -1249,7 +1378,7 @@ class SelfImprovingMethods(Methods):
         """Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the
         ID, success and cost of each call to a public tool.
 
-        task_type: The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         steps: The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB.
         reward: The reward of the run. Higher is better.
         input: The input of the run.
@@ -1612,6 +1741,7 @@ class Api(Methods):
         self.guard: GuardMethods = GuardMethods(caller)
         self.learning: LearningMethods = LearningMethods(caller)
         self.ledger: LedgerMethods = LedgerMethods(caller)
+        self.lessons: LessonsMethods = LessonsMethods(caller)
         self.matrix: MatrixMethods = MatrixMethods(caller)
         self.memory: MemoryMethods = MemoryMethods(caller)
         self.micropayments: MicropaymentsMethods = MicropaymentsMethods(caller)
