@@ -25,7 +25,12 @@ internal static class ParameterContrast
         {
             var goodRuns = GroupRunsByValue(good, key);
             var badRuns = GroupRunsByValue(bad, key);
-            if (!IsNearUnique(good, bad, key) && Contrast(tool, key, goodRuns, badRuns) is { } bullet && IsSupported(bullet, key, good, bad))
+            if (
+                goodRuns.Count > 0
+                && !IsNearUnique(good, bad, key)
+                && Contrast(tool, key, goodRuns, badRuns) is { } bullet
+                && IsSupported(bullet, key, good, bad)
+            )
             {
                 yield return bullet;
             }
@@ -75,7 +80,7 @@ internal static class ParameterContrast
     private static Dictionary<string, HashSet<StoredTrajectory>> GroupRunsByValue(IEnumerable<RunToolCall> calls, string key)
     {
         var runs = new Dictionary<string, HashSet<StoredTrajectory>>(StringComparer.Ordinal);
-        foreach (var call in calls)
+        foreach (var call in calls.Where(call => call.Parameters!.GetValueOrDefault(key) != RunToolCall.Data))
         {
             var value = call.Parameters!.GetValueOrDefault(key, "");
             (runs.TryGetValue(value, out var set) ? set : runs[value] = []).Add(call.Run);
@@ -89,7 +94,7 @@ internal static class ParameterContrast
     /// </summary>
     private static bool IsNearUnique(IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad, string key)
     {
-        var values = good.Concat(bad).Select(call => call.Parameters!.GetValueOrDefault(key)).Where(value => value is not null).ToList();
+        var values = good.Concat(bad).Select(call => call.Parameters!.GetValueOrDefault(key)).Where(value => value is not (null or RunToolCall.Data)).ToList();
         return values.Count >= MinSamplesForUniqueness && values.Distinct().Count() * 2 > values.Count;
     }
 }

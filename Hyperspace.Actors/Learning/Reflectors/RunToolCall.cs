@@ -10,11 +10,14 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// <param name="Run">The run that contains the step.</param>
 /// <param name="Id">The tool id as it appears in the step: <c>{peerId}/{name}</c>, or only the name.</param>
 /// <param name="Ok">Whether the step succeeded.</param>
-/// <param name="Parameters">The short scalar parameters by name, with values as JSON, or null if the input is not a JSON object.</param>
+/// <param name="Parameters">The parameters by name, with settings as JSON and other values as <see cref="Data"/>. Null if the input is no JSON object.</param>
 internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool Ok, IReadOnlyDictionary<string, string>? Parameters)
 {
     /// <summary>The maximum number of calls that are evaluated per run. The last calls are used, because they led to the outcome.</summary>
     public const int MaxCalls = 32;
+
+    /// <summary>The placeholder for a parameter value that is input data instead of a setting. It is not valid JSON.</summary>
+    public const string Data = "?";
 
     private const int MaxParameters = 32;
     private const int MaxParsedLength = 4_096;
@@ -35,8 +38,8 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
         select new RunToolCall(run, new ToolId(step.Name), step.Ok, ExtractParameters(step.Input, run));
 
     /// <summary>
-    /// Extracts the parameters of a tool call that look like settings: short scalar values that do not come from the task's input. Sentences, long strings,
-    /// identifiers and values from the task are skipped, because they reveal nothing about how to call the tool in general.
+    /// Extracts the parameters of a tool call. Settings are short scalar values that do not come from the task's input. Sentences, long strings,
+    /// identifiers and values from the task are masked, because they reveal nothing about how to call the tool in general.
     /// </summary>
     private static Dictionary<string, string>? ExtractParameters(string input, StoredTrajectory run)
     {
@@ -52,10 +55,14 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
                 ? null
                 : json
                     .RootElement.EnumerateObject()
-                    .Where(p => ParameterName().IsMatch(p.Name) && !IdentifierName().IsMatch(p.Name) && IsSetting(p.Value, run))
+                    .Where(p => ParameterName().IsMatch(p.Name))
                     .DistinctBy(p => p.Name)
                     .Take(MaxParameters)
-                    .ToDictionary(p => p.Name, p => p.Value.GetRawText(), StringComparer.Ordinal);
+                    .ToDictionary(
+                        p => p.Name,
+                        p => IsSetting(p.Value, run) && !IdentifierName().IsMatch(p.Name) ? p.Value.GetRawText() : Data,
+                        StringComparer.Ordinal
+                    );
         }
         catch (JsonException)
         {
