@@ -347,18 +347,14 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             .Select(change => Seal(change.Delta, change.Audience))
             .Where(envelope => !ReferenceEquals(_state.Add(envelope, out _), _state))
             .ToList();
-        foreach (var envelope in changes)
+        if (changes.Count > 0)
         {
-            Persist(LearningJournal.ToEvent(envelope, ReferenceEquals(envelope, changes[^1]) ? reflected : null), e =>
+            var events = changes.ConvertAll(envelope => LearningJournal.ToEvent(envelope, ReferenceEquals(envelope, changes[^1]) ? reflected : null));
+            PersistAllFor(Sender, events, Apply, () =>
             {
-                Apply(e);
-                if (ReferenceEquals(envelope, changes[^1]))
-                {
-                    OnStateChanged();
-                    SaveSnapshotIfDue();
-                }
-
-                Context.Parent.Tell(new TrajectoryMessages.Publish(envelope));
+                OnStateChanged();
+                SaveSnapshotIfDue();
+                changes.ForEach(envelope => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)));
             });
         }
 
