@@ -41,14 +41,9 @@ public sealed class LessonSkillTests : IDisposable
                 CreatedAt = Day.AddDays(1),
             },
             CreateLesson("Older."),
-            CreateLesson("Generated.") with
-            {
-                Generated = true,
-                CreatedAt = Day.AddDays(2),
-            },
             CreateLesson("Wrong.", wrong: 1),
         ];
-        Assert.Equal(expected, LessonSkill.Rank(Enumerable.Reverse(expected)));
+        Assert.Equal(expected, LessonSkill.Rank(Enumerable.Reverse(expected).Append(CreateLesson("Generated.") with { Generated = true })));
     }
 
     [Fact]

@@ -47,9 +47,11 @@ internal sealed class Playbook
     /// <summary>The lessons that are delivered to this peer's agents, best first: the active lessons, and the pending lessons that this peer wrote.</summary>
     public IReadOnlyList<BulletView> Visible =>
         field ??= [
-            .. Listed.Where(view =>
-                view.Status == LessonStatus.Active || (view is { Status: LessonStatus.Pending, IsGenerated: false } && view.Author == Weights.Self)
-            ),
+            .. Listed
+                .Where(view =>
+                    view.Status == LessonStatus.Active || (view is { Status: LessonStatus.Pending, IsGenerated: false } && view.Author == Weights.Self)
+                )
+                .Where(view => !GeneratedLessons.IsOverruled(view, Listed)),
         ];
 
     /// <summary>Builds the playbook.</summary>

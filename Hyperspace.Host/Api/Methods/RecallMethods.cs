@@ -3,6 +3,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;
@@ -51,8 +52,14 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             : NoteCandidates.None;
 
         var (items, remaining) = (new List<Dto.RecalledItem>(), request.TokenBudget);
+        var all = new Lazy<List<BulletView>>(() => [.. catalog.GetAll().OfType<LessonEntry>().Select(entry => entry.Lesson)]);
         foreach (var hit in search.Search(query, options, notes).TakeWhile(_ => remaining > HeaderTokens))
         {
+            if (hit.Entry is LessonEntry { Lesson: { IsGenerated: true } generated } && GeneratedLessons.IsOverruled(generated, all.Value))
+            {
+                continue;
+            }
+
             var run = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;
             var tokens = HeaderTokens + TokenCounter.Count(hit.Text) + (run is null ? 0 : CountTokens(run));
             if (tokens <= remaining && (run is not null || hit.Entry is not RunEntry))

@@ -37,13 +37,15 @@ internal static partial class LessonSkill
                     + "hyphens. Pass a folder such as .claude/skills/team-lessons."
             );
 
-    /// <summary>Orders lessons by their share of helpful ratings. Among equals, reported lessons precede generated ones, and newer precede older.</summary>
+    /// <summary>
+    /// Orders lessons by their share of helpful ratings, then newest first. Omits generated lessons, which are about tools that only a peer can call.
+    /// </summary>
     public static IEnumerable<Lesson> Rank(IEnumerable<Lesson> lessons) =>
         lessons
+            .Where(lesson => !lesson.Generated)
             .OrderByDescending(lesson =>
                 (LessonFormatter.CountHelpful(lesson) + 1) / (LessonFormatter.CountHelpful(lesson) + LessonFormatter.CountWrong(lesson) + 2)
             )
-            .ThenBy(lesson => lesson.Generated)
             .ThenByDescending(lesson => lesson.CreatedAt)
             .ThenBy(lesson => lesson.Id, StringComparer.Ordinal);
 
