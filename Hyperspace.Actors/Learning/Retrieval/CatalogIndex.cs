@@ -5,11 +5,28 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
+/// <summary>How well a query fits the subject of a tag.</summary>
+/// <param name="Affinity">The logarithm of how much more likely the query's words are in the tag's entries than in all entries.</param>
+/// <param name="UnknownWords">The number of query words that no entry contains.</param>
+internal readonly record struct TopicMatch(double Affinity, double UnknownWords)
+{
+    /// <summary>The amount that is added to the score of the tag's entries.</summary>
+    public double Bonus => 2 * Math.Max(0, Affinity);
+
+    /// <summary>The evidence that the query is about the tag's subject. Unknown words suggest a subject that no entry covers.</summary>
+    public double Evidence => 4 * (Affinity - (0.6 * UnknownWords));
+}
+
 /// <summary>A full-text index of catalog entries, which selects the candidates for <see cref="RelevanceScorer"/>. This type is not thread-safe.</summary>
 /// <param name="tokenizer">Splits texts into search terms.</param>
 internal sealed class CatalogIndex(SearchTokenizer tokenizer)
 {
     private const int MinRemovedForCompaction = 1024;
+
+    // A word's share of a tag's entries is smoothed, so that one occurrence in a small tag proves little.
+    private const double TopicPriorEntries = 10;
+    private const double TopicPriorWeight = 0.25;
+    private const double MinWordShare = 0.001;
 
     private readonly TermPostings _postings = new();
     private readonly Bm25Accumulator _scores = new();
@@ -91,29 +108,29 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
     /// <summary>Returns the search terms of an indexed entry's tag.</summary>
     public uint[] GetTagTerms(CatalogEntry entry) => _topicsByName[entry.TaskType].Terms;
 
-    /// <summary>Returns the entries that match any window of a query best, each with the score of its tag.</summary>
+    /// <summary>Returns the entries that match any window of a query best, each with the match of its tag.</summary>
     /// <param name="query">The query.</param>
     /// <param name="isVisible">Selects the entries that can be returned.</param>
     /// <param name="limit">The maximum number of entries.</param>
     /// <param name="documentFrequencies">For each query term, a count that is increased by the number of entries that contain the term.</param>
-    public List<(CatalogEntry Entry, double TopicScore)> Search(
+    public List<(CatalogEntry Entry, TopicMatch Topic)> Search(
         RecallQuery query,
         Func<CatalogEntry, bool> isVisible,
         int limit,
         Dictionary<uint, long> documentFrequencies
     )
     {
-        var (found, counted) = (new Dictionary<int, (double Score, double TopicScore)>(), new HashSet<uint>());
+        var (found, counted) = (new Dictionary<int, (double Score, TopicMatch Topic)>(), new HashSet<uint>());
         foreach (var window in Count == 0 ? [] : query.Windows)
         {
             var terms = window.OrderBy(token => token.IsPart).DistinctBy(token => token.Term).ToArray();
             var counts = new DocumentCounts(Count, _totalLength, new long[terms.Length]);
-            var topics = ScoreWindow(terms, counts);
-            foreach (var (number, (score, _)) in SelectBest(isVisible, limit).UnorderedItems)
+            var (topics, baseline) = ScoreWindow(terms, counts);
+            foreach (var (number, (score, _)) in SelectBest(isVisible, limit, baseline).UnorderedItems)
             {
                 if (score > found.GetValueOrDefault(number).Score)
                 {
-                    found[number] = (score, _topics[number]!.Score);
+                    found[number] = (score, _topics[number]!.GetMatch(baseline));
                 }
             }
 
@@ -124,19 +141,20 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
             }
         }
 
-        return [.. found.OrderByDescending(pair => pair.Value.Score).Take(limit).Select(pair => (_entries[pair.Key]!, pair.Value.TopicScore))];
+        return [.. found.OrderByDescending(pair => pair.Value.Score).Take(limit).Select(pair => (_entries[pair.Key]!, pair.Value.Topic))];
     }
 
     private static IEnumerable<string> GetLinks(CatalogEntry entry) =>
         entry is LessonEntry { Lesson: var lesson } ? lesson.Tools.Select(tool => tool.Id).Union(lesson.Sources, StringComparer.Ordinal) : [];
 
     /// <summary>
-    /// Computes the BM25 score of each entry and the score of each tag, and returns the tags that have a score. A tag scores if the query's terms are
-    /// concentrated in its entries. This finds a lesson on the right subject that shares few words with the query.
+    /// Computes the BM25 score of each entry and the score of each tag. A tag's score plus the baseline is its <see cref="TopicMatch.Affinity"/>. The baseline
+    /// is the affinity of a tag without any of the terms, so only the tags that contain a term are visited.
     /// </summary>
-    private List<Topic> ScoreWindow(SearchToken[] terms, DocumentCounts counts)
+    private (List<Topic> Scored, TopicMatch Baseline) ScoreWindow(SearchToken[] terms, DocumentCounts counts)
     {
         var (scored, matched) = (new List<Topic>(), new List<Topic>());
+        var (baseline, unknown) = (0.0, 0.0);
         var topics = CollectionsMarshal.AsSpan(_topics);
         _scores.Begin(_entries.Count);
         for (var term = 0; term < terms.Length; term++)
@@ -158,10 +176,15 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
 
             var frequency = counts.DocumentFrequencies[term] = _scores.DocumentFrequency;
             _scores.EndTerm(counts, term, CollectionsMarshal.AsSpan(_lengths));
-            var weight = counts.GetIdf(term) * RecallQuery.GetWeightFactor(terms[term]);
+            var (weight, share) = (RecallQuery.GetWeightFactor(terms[term]), (double)frequency / Count);
+
+            // Both models are mixed with the share in all entries, because a query also has words that belong to no subject.
+            var prior = ((1 + TopicPriorWeight) * share) + MinWordShare;
+            baseline += weight * Math.Log(prior / ((2 * share) + MinWordShare));
+            unknown += frequency == 0 ? weight : 0;
             foreach (var topic in matched)
             {
-                topic.Score += weight * Math.Max(0, (topic.Matches / (frequency + 1.0)) - ((double)topic.Size / Count));
+                topic.Score += weight * Math.Log(1 + (topic.Matches / (topic.Size + TopicPriorEntries) / prior));
                 topic.Matches = 0;
             }
 
@@ -169,15 +192,15 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
             matched.Clear();
         }
 
-        return scored;
+        return (scored, new TopicMatch(baseline, unknown));
     }
 
-    private PriorityQueue<int, (double Score, DateTimeOffset CreatedAt)> SelectBest(Func<CatalogEntry, bool> isVisible, int limit)
+    private PriorityQueue<int, (double Score, DateTimeOffset CreatedAt)> SelectBest(Func<CatalogEntry, bool> isVisible, int limit, TopicMatch baseline)
     {
         var (best, minScore) = (new PriorityQueue<int, (double Score, DateTimeOffset CreatedAt)>(limit + 1), 0.0);
         foreach (var number in _scores.Found)
         {
-            var score = _scores[number] + _topics[number]!.Score;
+            var score = _scores[number] + _topics[number]!.GetMatch(baseline).Bonus;
             if (score >= minScore && isVisible(_entries[number]!))
             {
                 best.Enqueue(number, (score, _entries[number]!.CreatedAt));
@@ -212,5 +235,8 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
 
         /// <summary>During a search, the score for the current window.</summary>
         public double Score { get; set; }
+
+        /// <summary>Returns the match for the current window. Entries without a tag have no common subject.</summary>
+        public TopicMatch GetMatch(TopicMatch baseline) => baseline with { Affinity = Terms.Length == 0 ? 0 : baseline.Affinity + Score };
     }
 }

@@ -31,6 +31,9 @@ public sealed record RecallHit(CatalogEntry? Entry, MemoryNote? Note, string Tex
 
     internal double Significance { get; init; }
 
+    /// <summary>Whether the query is so typical of the lesson's tag that it gets an answer without a significant match.</summary>
+    internal bool IsOnSubject { get; init; }
+
     /// <summary>Returns whether the item is known to come from a repository other than the given one.</summary>
     public bool IsFromOtherProject(string? project) => project is not null && Project is not null && Project != project;
 }

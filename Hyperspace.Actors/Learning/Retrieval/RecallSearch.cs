@@ -10,11 +10,14 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 /// <summary>Searches the lessons and runs of the <see cref="LessonCatalog"/>, and ranks them together with notes. This type is thread-safe.</summary>
 public sealed class RecallSearch : IDisposable
 {
-    // If a lesson matches significantly, the other lessons with at least this share of the best score are returned with it.
-    private const double MinRelativeScore = 0.4;
+    // A query also gets an answer if a lesson's score and the evidence for its subject together exceed the threshold by this factor.
+    private const double SubjectThresholdFactor = 1.25;
 
-    // The weight of a tag's score in the rank of its lessons. It does not make a match significant.
-    private const double TopicWeight = 0.75;
+    // An answer also has the best insignificant lessons with at least this share of the best score. The stronger the best match, the fewer are needed.
+    private const double MinRelativeScore = 0.4;
+    private const int MinRelatedLessons = 8;
+    private const int MaxRelatedLessons = 32;
+    private const double RelatedLessonsExponent = 1.5;
 
     // Applies to items with the requested tag, and to lessons about a requested tool.
     private const double PreferredFactor = 1.25;
@@ -63,8 +66,8 @@ public sealed class RecallSearch : IDisposable
 
             // The scorer loads a large vocabulary, which a query without candidates does not need.
             var scorer = new Lazy<RelevanceScorer>(() => new(query, _tokenizer, _lessons.Count + _runs.Count + notes.Count, frequencies));
-            var runHits = runs.Select(run => Score(scorer.Value, _runs, run.Entry, 0, options)).Where(hit => hit.Significance >= 1).ToList();
-            var lessonHits = lessons.ConvertAll(lesson => Score(scorer.Value, _lessons, lesson.Entry, lesson.TopicScore, options));
+            var runHits = runs.Select(run => Score(scorer.Value, _runs, run.Entry, default, options)).Where(hit => hit.Significance >= 1).ToList();
+            var lessonHits = lessons.ConvertAll(lesson => Score(scorer.Value, _lessons, lesson.Entry, lesson.Topic, options));
             IEnumerable<RecallHit> hits =
             [
                 .. options.IncludesLessons ? SelectLessons(lessonHits, runHits, options) : [],
@@ -87,14 +90,15 @@ public sealed class RecallSearch : IDisposable
         }
     }
 
-    private static RecallHit Score(RelevanceScorer scorer, CatalogIndex index, CatalogEntry entry, double topicScore, RecallOptions options)
+    private static RecallHit Score(RelevanceScorer scorer, CatalogIndex index, CatalogEntry entry, TopicMatch topic, RecallOptions options)
     {
         var match = scorer.Match(entry.Text, index.GetTagTerms(entry), index.Count);
         var factor = entry.TaskType == options.TaskType || IsAboutTool(entry, options) ? PreferredFactor : 1;
         return new RecallHit(entry, null, entry is LessonEntry ? entry.Text : match.Passage)
         {
-            Score = factor * (match.Score + (TopicWeight * topicScore)),
+            Score = factor * (match.Score + topic.Bonus),
             Significance = factor * match.Significance,
+            IsOnSubject = topic.Affinity > 0 && match.Score + topic.Evidence >= SubjectThresholdFactor * match.Threshold,
         };
     }
 
@@ -120,10 +124,21 @@ public sealed class RecallSearch : IDisposable
         }
     }
 
+    private static IEnumerable<RecallHit> SelectRelated(List<RecallHit> scored)
+    {
+        if (!scored.Exists(hit => hit.Significance >= 1 || hit.IsOnSubject))
+        {
+            return [];
+        }
+
+        var minScore = MinRelativeScore * scored.Max(hit => hit.Score);
+        var count = MaxRelatedLessons / Math.Pow(Math.Max(1, scored.Max(hit => hit.Significance)), RelatedLessonsExponent);
+        return scored.Where(hit => hit.Score >= minScore).OrderByDescending(hit => hit.Score).Take(Math.Max(MinRelatedLessons, (int)count));
+    }
+
     private IEnumerable<RecallHit> SelectLessons(List<RecallHit> scored, List<RecallHit> runs, RecallOptions options)
     {
-        var minScore = scored.Exists(hit => hit.Significance >= 1) ? MinRelativeScore * scored.Max(hit => hit.Score) : double.MaxValue;
-        var matching = scored.Where(hit => hit.Significance >= 1 || hit.Score >= minScore || IsAboutTool(hit.Entry!, options));
+        var matching = scored.Where(hit => hit.Significance >= 1 || IsAboutTool(hit.Entry!, options)).Concat(SelectRelated(scored));
 
         // A lesson that was learned from a matching run scores like that run, because it often shares no word with the task.
         var learned = runs.OrderByDescending(run => run.Score)

@@ -8,7 +8,8 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 /// <param name="Passage">The part of the text that matches best.</param>
 /// <param name="Score">The weight of the shared words and phrases.</param>
 /// <param name="Significance">The strength of the match relative to chance. A match is significant from 1.</param>
-internal readonly record struct PassageMatch(string Passage, double Score, double Significance);
+/// <param name="Threshold">The score that chance rarely reaches.</param>
+internal readonly record struct PassageMatch(string Passage, double Score, double Significance, double Threshold);
 
 /// <summary>
 /// Scores lessons, runs and notes against a query on one absolute scale. A shared word weighs the logarithm of its rarity. The threshold for a significant
@@ -21,6 +22,7 @@ internal sealed class RelevanceScorer
     private const double ThresholdPerLogItem = 1.4;
 
     // A short query cannot reach the threshold in a large collection, so a text also matches if it contains this share of the query.
+    // Such a match is only just significant, so a hook ignores it for a prompt such as "continue".
     private const double MinCoverage = 0.6;
 
     // The score is divided by (query weight / typical weight) ^ exponent.
@@ -32,6 +34,7 @@ internal sealed class RelevanceScorer
     private const int MinTextLength = 12;
     private const double LengthNormalization = 0.25;
 
+    // A word of the tag counts twice in the score, but once in the significance: it shows the subject, not that this text applies.
     private const double TagWeight = 2;
 
     // By Zipf's law, a word of rank r occurs in about ZipfConstant / r of all short texts.
@@ -83,7 +86,7 @@ internal sealed class RelevanceScorer
     {
         var passages = Passages.Split(text);
         var threshold = BaseThreshold + (ThresholdPerLogItem * Math.Log(Math.Max(1, (competitors + passages.Count - 1) * _windows.Count)));
-        var best = new PassageMatch(passages[0], 0, 0);
+        var best = new PassageMatch(passages[0], 0, 0, threshold);
         foreach (var passage in passages)
         {
             var tokens = _tokenizer.Tokenize(passage);
@@ -96,8 +99,9 @@ internal sealed class RelevanceScorer
                 var score = (words + phrases) / lengthNorm / window.Norm;
                 if (score > best.Score)
                 {
-                    var coverage = _windows.Count == 1 ? Math.Min(1, covered / window.Weight) : 0;
-                    best = new PassageMatch(passage, score, Math.Max(score / threshold, coverage / MinCoverage));
+                    var coverage = _windows.Count == 1 ? covered / window.Weight : 0;
+                    var significance = (covered + phrases) / lengthNorm / window.Norm / threshold;
+                    best = new PassageMatch(passage, score, Math.Max(significance, Math.Min(1, coverage / MinCoverage)), threshold);
                 }
             }
         }
