@@ -129,6 +129,32 @@ public sealed class LessonCatalogTests : IDisposable
         await Eventually.TrueAsync(() => GetIds() is ["03"]);
     }
 
+    [Fact]
+    public async Task Text_of_a_blocked_author_is_erased_from_the_cache()
+    {
+        var current = Entries(Lesson("secret", author: "eve"));
+        await using var updater = Start(_ => Task.FromResult(current));
+        updater.Invalidate("a");
+        await WaitAsync();
+        Assert.Contains("secret", ReadCache(), StringComparison.Ordinal);
+
+        current = Entries();
+        _directory.Set("eve", PeerRelation.Blocked);
+        await WaitAsync();
+        Assert.DoesNotContain("secret", ReadCache(), StringComparison.Ordinal);
+
+        string ReadCache() =>
+            string.Concat(
+                Directory
+                    .GetFiles(_folder)
+                    .Select(path =>
+                    {
+                        using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+                        return path.EndsWith("-shm", StringComparison.Ordinal) ? "" : reader.ReadToEnd();
+                    })
+            );
+    }
+
     private static LessonEntry Lesson(string id, string taskType = "a", ulong helpful = 1, int day = 1, string author = "ada") =>
         new(
             taskType,

@@ -329,7 +329,8 @@ internal sealed class CatalogUpdater : IAsyncDisposable
     /// <summary>Replaces the entries of a task type. Returns whether the cache may hold entries that were removed.</summary>
     private bool Apply(string taskType, CatalogSource source, IReadOnlyList<CatalogEntry> entries)
     {
-        var isBeforeLoad = _playbooksAtStart is null && !_applied.ContainsKey(taskType);
+        // The cached row can have entries that the catalog lacks: before the cache is loaded, and after RemoveUntrusted.
+        var isRowUnknown = _applied.TryGetValue(taskType, out var previous) ? previous.Trust.Length == 0 : _playbooksAtStart is null;
         _applied[taskType] = source;
         var change = _catalog.Replace(taskType, entries);
         foreach (var evicted in _catalog.TrimTo(CatalogLimits.MaxEntries))
@@ -341,7 +342,7 @@ internal sealed class CatalogUpdater : IAsyncDisposable
             );
         }
 
-        return isBeforeLoad || change.Removed.Count > 0;
+        return isRowUnknown || change.Removed.Count > 0;
     }
 
     private bool IsCurrent(CatalogSource source, long runsChecksum) => source.RunsChecksum == runsChecksum && source.Trust == HashTrust(source);
