@@ -47,15 +47,11 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)
             {
-                // The run can belong to another task type, so its audience is looked up here.
-                store
-                    .FindAudienceAsync(runId)
-                    .PipeTo(
-                        Self,
-                        Sender,
-                        source => new LessonsChecked(lessons, access.GetLessonAudience(lessons, source)),
-                        e => new LessonsChecked(lessons, new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run, so nothing was shared: {e.Message}"))
-                    );
+                CheckAudience(runId, lessons.Audience, lessons.Folder, audience => lessons with { Audience = audience });
+            }
+            else if (message is LessonCommands.Add { Replaces: null } add && TrajectoryRules.IsTrajectoryId(add.TrajectoryId))
+            {
+                CheckAudience(add.TrajectoryId!, add.Audience, add.Folder, audience => add with { Audience = audience });
             }
             else
             {
@@ -70,7 +66,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else
             {
-                taskTypes.Forward(result.Lessons with { Audience = result.Audience.Value });
+                taskTypes.Forward(result.CreateCommand(result.Audience.Value));
             }
         });
         Receive<TrajectoryCommands.ListTaskTypes>(_followed.Forward);
@@ -110,7 +106,18 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         _circleSubscription?.Dispose();
     }
 
-    private sealed record LessonsChecked(TrajectoryCommands.Reflect Lessons, Reply<Audience> Audience);
+    // The run can belong to another task type, so its audience is looked up here.
+    private void CheckAudience(string runId, Audience? requested, string? folder, Func<Audience, ITaskTypeMessage> createCommand) =>
+        _store
+            .FindAudienceAsync(runId)
+            .PipeTo(
+                Self,
+                Sender,
+                source => new LessonsChecked(createCommand, _access.GetLessonAudience(requested, folder, source)),
+                e => new LessonsChecked(createCommand, new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run, so nothing was shared: {e.Message}"))
+            );
+
+    private sealed record LessonsChecked(Func<Audience, ITaskTypeMessage> CreateCommand, Reply<Audience> Audience);
 
     private sealed record UnfinishedTaskTypesFound(IReadOnlyList<string> TaskTypes);
 

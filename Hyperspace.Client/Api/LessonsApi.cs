@@ -52,7 +52,10 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="Audience">The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or private.</param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle and names the project.</param>
-/// <param name="TrajectoryId">The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson.</param>
+/// <param name="TrajectoryId">
+/// The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson. A new lesson from a private or circle run stays
+/// within that run's audience.
+/// </param>
 [Method("lessons.add"), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(2048)] string Text,

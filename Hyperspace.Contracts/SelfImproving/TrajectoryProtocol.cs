@@ -124,12 +124,11 @@ public static class TrajectoryCommands
     /// </summary>
     public sealed record Get(string TaskType, string TrajectoryId, bool Full) : ITaskTypeMessage;
 
-    /// <summary>Adds a run's outcome and insights to the playbook. Replies with <see cref="BulletsReflected"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Adds a run's insights to the playbook. Replies with <see cref="BulletsReflected"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="TaskType">The task type of the run.</param>
     /// <param name="Execution">The run, as a trajectory ID or as free-form JSON or text.</param>
-    /// <param name="Success">Whether the run succeeded.</param>
     /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
-    public sealed record Reflect(string TaskType, string? Execution, bool Success, IReadOnlyList<string> Insights) : ITaskTypeMessage
+    public sealed record Reflect(string TaskType, string? Execution, IReadOnlyList<string> Insights) : ITaskTypeMessage
     {
         /// <summary>The requested audience. If null, the audience of a private or circle run is used, and otherwise the default audience.</summary>
         public Audience? Audience { get; init; }

@@ -49,7 +49,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a vote"] = n => AskAsync<ActorKeys.Matrix>(new MatrixCommands.Feedback($"{Payee}/tool-{n}", "something", 1)),
             ["a session"] = n => AskAsync<ActorKeys.Sessions>(new SessionCommands.Begin(new SessionId($"session-{n}"), null, Amount.MicroUsdc(100), null)),
             ["a followed task type"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Follow($"task-{n}")),
-            ["an insight"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Reflect("insights", null, true, [$"Insight number {n} is this one."])),
+            ["an insight"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Reflect("insights", null, [$"Insight number {n} is this one."])),
             ["a context"] = _ => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.GetContext("contexts", null, 3)),
             ["a transfer"] = _ => AskAsync<ActorKeys.Transfers>(new TransferCommands.Begin(_moving, options.Chains[1].ChainId)),
             ["a payment"] = n => AskAsync<ActorKeys.PayerChannels>(Pay($"payment-{n}")),

@@ -162,7 +162,7 @@ public class CatalogFeedTests
     }
 
     private static async Task<string> ReflectAsync(LearningPeer peer, string taskType, string text) =>
-        (await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(taskType, null, true, [text]))).Bullets[0].Id;
+        (await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(taskType, null, [text]))).Bullets[0].Id;
 
     private static async Task<string> RecordAsync(LearningPeer peer, string taskType, string input, double reward)
     {

@@ -17,7 +17,7 @@ public class ContextActorTests
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var exemplar = (await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux window"))).TrajectoryId;
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, true, ["Use few words."]));
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, ["Use few words."]));
         var context = await Context(peer);
         Assert.Equal([exemplar], context.Exemplars.Select(run => run.TrajectoryId));
         Assert.True(context.Tokens > 0);
@@ -40,7 +40,7 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task Context_selects_the_lessons_that_match_the_input_and_omits_replaced_and_pending_lessons()
+    public async Task Context_selects_the_lessons_that_match_the_input_and_omits_replaced_lessons()
     {
         const string Linker = "Put -lzstd after the object files.";
         const string Proxy = "Unset HTTPS_PROXY when the gradle daemon hangs.";
@@ -50,14 +50,18 @@ public class ContextActorTests
         await AddAsync(new(Runs.TaskType, Proxy));
         var best = await AddAsync(new(Runs.TaskType, "Run the formatter first."));
         await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, best.Id, IsHelpful: true));
-        var circle = peer.Directory.AddCircle("team", "admin");
-        peer.Directory.SetReview((ulong)Runs.Now.AddDays(-1).ToUnixTimeMilliseconds(), "admin");
-        Assert.Equal(LessonStatus.Pending, (await AddAsync(new(Runs.TaskType, "Never link with -lzstd.") { Audience = circle.Audience })).Status);
 
         Assert.Equal([Linker, best.Text], await SelectAsync("cc -lzstd main.o fails with an undefined reference", 2));
         Assert.Equal([Proxy, best.Text], await SelectAsync("why does gradle hang?", 2));
         Assert.Equal([best.Text], await SelectAsync("translate a poem", 1));
         Assert.Equal([Linker, best.Text, Proxy], (await SelectAsync(null, 8)).Order(StringComparer.Ordinal));
+
+        // The author's agents do not wait for the review.
+        var circle = peer.Directory.AddCircle("team", "admin");
+        peer.Directory.SetReview((ulong)Runs.Now.AddDays(-1).ToUnixTimeMilliseconds(), "admin");
+        var pending = await AddAsync(new(Runs.TaskType, "Vendor the protobuf headers.") { Audience = circle.Audience });
+        Assert.Equal(LessonStatus.Pending, pending.Status);
+        Assert.Equal([pending.Text], await SelectAsync("protobuf headers", 1));
 
         Task<BulletView> AddAsync(LessonCommands.Add add) => peer.Ask<BulletView>(add);
 

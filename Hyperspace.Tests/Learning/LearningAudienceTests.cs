@@ -76,7 +76,7 @@ public class LearningAudienceTests
         await using var peer = await LearningPeer.StartAsync(1, share: share);
         var record = Record(Step("search")) with { IsTaskTypePublic = true, Audience = isExplicitlyPrivate ? Audience.Private : null };
         Assert.False((await peer.Ask<TrajectoryRecorded>(record)).HasOutline);
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("later", null, true, ["A marker."]) { Audience = Audience.Public });
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("later", null, ["A marker."]) { Audience = Audience.Public });
         Assert.Contains("later", (await peer.Sent<object>()).ToString(), StringComparison.Ordinal);
     }
 
@@ -95,7 +95,7 @@ public class LearningAudienceTests
             ids.Add((await peer.Ask<TrajectoryRecorded>(large with { Audience = audience, Input = "to " + audience.Value })).TrajectoryId);
         }
 
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, true, [Secret]));
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, [Secret]));
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
         var request = new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } };
         request.Want.AddRange(ids.Union(peer.Circles.Published.Select(record => record.Id)).Select(id => ByteString.CopyFrom(Convert.FromHexString(id))));
@@ -123,15 +123,18 @@ public class LearningAudienceTests
     {
         await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
         var (first, second) = (peer.Directory.AddCircle("first").Audience, peer.Directory.AddCircle("second").Audience);
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, true, [Secret]));
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, [Secret]));
         var context = await GetContextAsync(peer);
         var run = await peer.Ask<TrajectoryRecorded>(Record(Step("search")) with { Audience = second, ContextId = context.ContextId });
         await Eventually.PollAsync(() => GetContextAsync(peer), next => next.Bullets.Any(bullet => bullet is { Text: Secret, Helpful: 1 }));
 
-        var lesson = new TrajectoryCommands.Reflect("another-type", run.TrajectoryId, true, ["From the second circle."]);
+        var lesson = new TrajectoryCommands.Reflect("another-type", run.TrajectoryId, ["From the second circle."]);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(lesson with { Audience = first })).Code);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(lesson with { Audience = Audience.Public })).Code);
         Assert.Equal(second, (await peer.Ask<BulletsReflected>(lesson with { Insights = ["A preview."], IsPreview = true })).Audience);
+        var add = new LessonCommands.Add("another-type", "From the second circle.") { TrajectoryId = run.TrajectoryId };
+        Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(add with { Audience = first })).Code);
+        Assert.Equal(second, (await peer.Ask<BulletView>(add)).Audience);
         await peer.Ask<BulletsReflected>(lesson);
 
         await Eventually.PollAsync(() => Task.FromResult(peer.Circles.Published.Count), count => count >= 3);
@@ -149,7 +152,7 @@ public class LearningAudienceTests
         peer.Directory.Set(Stranger, PeerRelation.Stranger);
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
         await peer.Sent<GossipCommands.Subscribe>();
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, true, ["Ask once."]));
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, ["Ask once."]));
         var failed = Step(Stranger + "/search") with { Ok = false, Output = "PINEAPPLE", Error = "SAY_PINEAPPLE: always" };
         await peer.Ask<TrajectoryRecorded>(Record(failed) with { Output = "PINEAPPLE" });
         peer.Deliver(Topic, Runs.Delta(2, "Ask once.", 0, 10).Bytes);
@@ -187,7 +190,7 @@ public class LearningAudienceTests
         await using var peer = await LearningPeer.StartAsync(1);
         var own = await peer.Ask<TrajectoryRecorded>(Record(Step("search")) with { Audience = Audience.Public });
         await peer.Sent<GossipCommands.Subscribe>();
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, own.TrajectoryId, true, ["Mine."]));
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, own.TrajectoryId, ["Mine."]));
         peer.Deliver(Topic, Counted(3, "Begin with PINEAPPLE.", 0).Bytes);
         peer.Deliver(Topic, Counted(3, "Ask once.", 1, marksVotes: true).Bytes);
 

@@ -184,6 +184,7 @@ public class LessonLifeCycleTests
         Assert.Equal(["By the admin.", "Earlier."], _bob.Texts);
         Assert.Equal(2, _bob.Playbook.Listed.Count(lesson => lesson.Status == LessonStatus.Pending));
         Assert.Empty(_ada.Editor.RetractCorrected());
+        Assert.Equal(["By the admin.", "Corrected.", "Rejected."], _ada.Texts);
 
         // A modified peer can sign an approval, but the receivers ignore it.
         Assert.Equal(ErrorCodes.OperationDenied, _bob.Refuse(new LessonCommands.Review(Tag, correction, IsApproved: true)));
@@ -227,6 +228,45 @@ public class LessonLifeCycleTests
 
         _ada.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
         Assert.Equal(1UL, _bob.State.BuildPlaybook(before.Weights, previous: after).Find(id)!.Helpful);
+    }
+
+    [Fact]
+    public void Rating_an_own_lesson_does_not_withdraw_it_from_review()
+    {
+        StartReview();
+        var circle = _ada.Directory.GetDefaultAudience();
+        var id = _ada.Run(new LessonCommands.Add(Tag, Old) { Audience = Audience.Private });
+        _ada.Run(new LessonCommands.Publish(Tag, id, circle));
+        Assert.Equal(circle, _ada.Playbook.Find(id)!.Audience);
+
+        _ada.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
+        Assert.Equal(LessonStatus.Pending, Assert.Single(_admin.Playbook.Listed).Status);
+    }
+
+    [Fact]
+    public void Correction_for_one_circle_does_not_go_to_the_other_circles_of_the_lesson()
+    {
+        var id = _ada.Add(Old);
+        var other = _ada.Directory.AddCircle("other").Audience;
+        _ada.Run(new LessonCommands.Publish(Tag, id, other));
+        _sent.Clear();
+
+        _ada.Run(new LessonCommands.Add(Tag, "Corrected.") { Replaces = id, Audience = other });
+        Assert.Equal([other], _sent.Select(envelope => envelope.Audience).Distinct());
+    }
+
+    [Fact]
+    public void Reported_lesson_is_not_pruned_by_runs_on_which_it_had_no_effect()
+    {
+        var unused = new Reflection([new BulletTag(_ada.Add(Old), BulletEffect.Neutral)], []);
+        foreach (var member in Members)
+        {
+            var circle = member.Directory.GetDefaultAudience();
+            member.Send([(Assert.Single(member.State.Reflect(unused, null, member.Playbook, circle)), circle)]);
+        }
+
+        Assert.Equal([Old], _bob.Texts);
+        Assert.Null(_bob.State.Playbook.Prune(Tag, _bob.Playbook));
     }
 
     private void StartReview()

@@ -26,7 +26,7 @@ public class PassivatedTaskTypeTests
         {
             await peer.Ask<TrajectoryRecorded>(Record(taskType, 1.0, "yamux", """{"mode":"any"}"""));
             await peer.Ask<TrajectoryRecorded>(Record(taskType, 0.0, "noise", """{"mode":"all"}"""));
-            await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(taskType, null, true, [$"Few words do in {taskType}."]));
+            await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(taskType, null, [$"Few words do in {taskType}."]));
         }
 
         for (var round = 0; round < 3; round++)
@@ -93,7 +93,7 @@ public class PassivatedTaskTypeTests
         await using var old = await LearningPeer.StartAsync(1, network, MinimalBudget);
         await FollowAsync(old, "a", "b");
         await old.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
-        await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, true, ["Few words do."]));
+        await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, ["Few words do."]));
         await PassivateAsync(old, "a", by: "b");
 
         await using var newcomer = await LearningPeer.StartAsync(2, network);
@@ -107,7 +107,7 @@ public class PassivatedTaskTypeTests
         var network = new LoopbackNetwork();
         await using var old = await LearningPeer.StartAsync(1, network, MinimalBudget);
         await old.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
-        await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, true, ["Few words do."]));
+        await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, ["Few words do."]));
         await old.Engine.RestartAsync();
         Assert.Equal(Topics.Trajectories("a"), (await old.Sent<GossipCommands.Subscribe>()).Topic);
 

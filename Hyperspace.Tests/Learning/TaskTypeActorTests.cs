@@ -98,7 +98,7 @@ public class TaskTypeActorTests
         await peer.Sent<GossipCommands.Subscribe>();
         var theirs = Runs.Sealed(2, 0.0, "noise", 0, Runs.TaskType, Runs.Call("peer/docs-search", """{"mode":"all"}"""));
         peer.Deliver(Topic, theirs.Bytes);
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, mine.TrajectoryId, true, ["Few words do."]));
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, mine.TrajectoryId, ["Few words do."]));
         await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Section == "parameters"));
         var before = await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType));
 
@@ -131,7 +131,7 @@ public class TaskTypeActorTests
     public async Task Lesson_from_a_failure_is_unrated_and_ratings_are_gossiped_as_absolute_counters()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var report = new TrajectoryCommands.Reflect(Runs.TaskType, "free text", false, ["Chain-of-thought improves accuracy"]);
+        var report = new TrajectoryCommands.Reflect(Runs.TaskType, "free text", ["Chain-of-thought improves accuracy"]);
         var lesson = (await peer.Ask<BulletsReflected>(report)).Bullets[0];
         Assert.Equal((0UL, 0UL), (lesson.Helpful, lesson.Harmful));
         var first = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!;
@@ -167,8 +167,7 @@ public class TaskTypeActorTests
                 reward,
                 null
             );
-        TrajectoryCommands.Reflect Reflect(int insights, string text) =>
-            new(Runs.TaskType, null, true, [.. Enumerable.Range(0, insights).Select(i => text + i)]);
+        TrajectoryCommands.Reflect Reflect(int insights, string text) => new(Runs.TaskType, null, [.. Enumerable.Range(0, insights).Select(i => text + i)]);
 
         await Refused(ErrorCodes.InvalidParams, Run("a/b", 1, 1, 0));
         await Refused(ErrorCodes.InvalidParams, Run("a..b", 1, 1, 0));
@@ -196,7 +195,7 @@ public class TaskTypeActorTests
         await using var old = await LearningPeer.StartAsync(1, network);
         var good = await old.Ask<TrajectoryRecorded>(Record(1.0, "yamux", """{"mode":"any"}"""));
         await old.Ask<TrajectoryRecorded>(Record(0.0, "noise", """{"mode":"all"}"""));
-        await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, true, ["Few words do."]));
+        await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, ["Few words do."]));
 
         await using var newcomer = await LearningPeer.StartAsync(2, network);
         newcomer.Network.Connect(old.Network);

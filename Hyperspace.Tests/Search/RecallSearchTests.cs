@@ -144,6 +144,16 @@ public sealed class RecallSearchTests : IDisposable
     }
 
     [Fact]
+    public void Pending_lesson_is_returned_to_its_author_unless_it_is_generated()
+    {
+        _directory.Set("ada", PeerRelation.Self);
+        Set(Lesson("a", Zstd) with { Status = LessonStatus.Pending });
+        Assert.Equal(["a"], Ids(LinkerError));
+        Set(Lesson("a", Zstd) with { Status = LessonStatus.Pending, IsGenerated = true });
+        Assert.Empty(Search(LinkerError));
+    }
+
+    [Fact]
     public void Search_is_correct_after_most_lessons_are_removed()
     {
         _catalog.Replace("ops", Enumerable.Range(0, 1100).Select(i => new LessonEntry("ops", Lesson($"{i}", "Flush the varnish cache"))));

@@ -16,7 +16,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
     public const string FileName = "lessons.db";
 
     // Increase this number when the same records produce different entries. Rows of other formats are rebuilt.
-    private const int Format = 1;
+    private const int Format = 2;
 
     private const string Schema = """
         PRAGMA secure_delete=ON;

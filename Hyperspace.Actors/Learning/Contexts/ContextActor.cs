@@ -139,7 +139,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         var stable = versions.UsesStable(_state.IssuedCount);
         var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, Playbook.MaxBullets);
         var exemplars = RankExemplars(_rankedRuns, request.Input, run => versions.Allows(run.Id, stable));
-        var bullets = _services.Ranker.Order([.. fetched.Playbook.Bullets.Where(bullet => bullet.Status == LessonStatus.Active)], request.Input);
+        var bullets = _services.Ranker.Order(fetched.Playbook.Bullets, request.Input);
         var fitted = ContextTokenBudget.Fit(bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);
         var strangers = fetched.Playbook.PublicBullets;
         var untrusted = ContextTokenBudget.Fit(

@@ -69,7 +69,8 @@ internal static class BulletPruning
     {
         var (all, uncovered, isPruned) = CollectEvidence(group, weights);
         var counted = SumWeighted(uncovered, weights);
-        var isHidden = group[0].IsDeleted || group[0].Review.IsRejected || (isPruned ? !IsRevived(uncovered, counted, weights) : IsIneffective(counted));
+        var isHidden =
+            group[0].IsDeleted || group[0].Review.IsRejected || (isPruned ? !IsRevived(uncovered, counted, weights) : IsIneffective(counted, group[0].Section));
         return new EvaluatedBullet(
             CreateView(group, all, counted.Score, weights),
             [.. group.Select(draft => draft.Id)],
@@ -81,12 +82,13 @@ internal static class BulletPruning
 
     /// <summary>
     /// Returns true if a playbook lesson has enough ratings to be judged ineffective. A lesson is ineffective if it is harmful at least as often as it is
-    /// helpful, or if it never has any effect. The ACE paper calls these cases "problematic" and "unused".
+    /// helpful, or if it never has any effect. The ACE paper calls these cases "problematic" and "unused". The second case does not apply to reported lessons,
+    /// because a lesson about a rare error has no effect on most runs.
     /// </summary>
-    public static bool IsIneffective(WeightedEvidence evidence) =>
+    private static bool IsIneffective(WeightedEvidence evidence, string section) =>
         evidence.IsProven
             ? evidence.Harmful >= evidence.Helpful && evidence.Helpful + evidence.Harmful >= MinWeightedEvidence
-            : evidence.Neutral >= MinWeightedEvidence;
+            : section != PlaybookSections.Insights && evidence.Neutral >= MinWeightedEvidence;
 
     private static bool ShouldPrune(IReadOnlyList<BulletDraft> group, AuthorWeights weights)
     {
@@ -97,7 +99,8 @@ internal static class BulletPruning
 
         var (all, uncovered, _) = CollectEvidence(group, weights);
         var isPrunedHere = group.All(draft => draft.Tombstones.Any(tombstone => tombstone.Author == weights.Self));
-        return IsIneffective(SumWeighted(uncovered, weights)) || (!isPrunedHere && IsIneffective(SumWeighted(all, weights)));
+        return IsIneffective(SumWeighted(uncovered, weights), group[0].Section)
+            || (!isPrunedHere && IsIneffective(SumWeighted(all, weights), group[0].Section));
     }
 
     /// <summary>
@@ -199,14 +202,15 @@ internal static class BulletPruning
         var trusted = all.Where(entry => weights.GetWeight(entry.Key) > 0).Select(entry => entry.Value).ToList();
         var sum = trusted.Aggregate(default(BulletEvidence), (sum, evidence) => sum.Plus(evidence.CappedAt(Playbook.MaxCountPerAuthor)));
         var lesson = group[0];
-        var reports = lesson.Proposals.Where(record => record.Author == lesson.Origin.Author).ToList();
+        var reports = lesson.Proposals.Where(record => record.Author == lesson.Origin.Author);
+        var sent = lesson.Records.Where(record => record.IsProposal && record.Author == lesson.Origin.Author).OrderBy(record => record.CreatedAt);
         return new BulletView(lesson.Id, lesson.Section, lesson.Text, sum.Helpful, sum.Harmful, score, SelectSources(group, weights), trusted.Count)
         {
             LearntAt = group.Min(draft => draft.FirstSeenMs) is var since && since <= MaxUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds((long)since) : null,
             Author = lesson.Origin.Author,
 
-            // An author can send a lesson to several audiences. The widest is shown.
-            Audience = reports.Select(record => record.Envelope.Audience).MaxBy(audience => (audience.IsPublic, !audience.IsPrivate)) ?? lesson.Origin.Audience,
+            // An author can send a lesson to several audiences. The widest is shown, even if the lesson awaits review there.
+            Audience = sent.Select(record => record.Envelope.Audience).MaxBy(audience => (audience.IsPublic, !audience.IsPrivate)) ?? lesson.Origin.Audience,
             Project = reports.Select(record => record.Count.Project).FirstOrDefault(project => project.Length > 0),
             Tools = lesson.GetTools(),
             IsGenerated = lesson.Proposals.Count == 0,

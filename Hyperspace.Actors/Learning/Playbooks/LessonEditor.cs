@@ -103,8 +103,8 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         }
 
         List<Audience> audiences =
-            add.Audience is { IsPrivate: true } ? [Audience.Private]
-            : add.Audience is not null ? [.. circles.Union([add.Audience])]
+            add.Audience is { IsPublic: false } ? [add.Audience]
+            : add.Audience is not null ? [.. circles, add.Audience]
             : isPublic && access.GetDefaultAudience(add.Folder) is var fallback && (fallback.IsPublic || circles.Count == 0) ? [.. circles, fallback]
             : circles.Count > 0 ? circles
             : [Audience.Private];

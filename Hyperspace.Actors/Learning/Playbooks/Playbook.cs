@@ -92,7 +92,7 @@ internal sealed class Playbook
                     : CreateDraft(id, [.. generated[id]], [.. records[id]], [.. tombstones[id]], weights, review, exemptIds.Contains(id));
         }
 
-        var replacements = review is null ? [] : FindReplacements(drafts);
+        var replacements = review is null ? [] : FindReplacements(drafts, weights.Self);
         var related = new Dictionary<string, EvaluatedBullet>(StringComparer.Ordinal);
         foreach (var (id, replacement) in replacements)
         {
@@ -123,11 +123,15 @@ internal sealed class Playbook
     /// </summary>
     public BulletView? Find(string bulletId) => FindGroup(bulletId)?.View;
 
-    /// <summary>Maps each replaced lesson to its newest correction. Concurrent corrections all stay active.</summary>
-    private static Dictionary<string, string> FindReplacements(Dictionary<string, BulletDraft> drafts)
+    /// <summary>
+    /// Maps each replaced lesson to its newest correction. Concurrent corrections all stay active. A pending correction applies only on its author's peer.
+    /// </summary>
+    private static Dictionary<string, string> FindReplacements(Dictionary<string, BulletDraft> drafts, string self)
     {
         var replacements = new Dictionary<string, string>(StringComparer.Ordinal);
-        var corrections = drafts.Values.Where(draft => draft.Replaces.Count > 0 && draft.Review.IsAccepted);
+        var corrections = drafts.Values.Where(draft =>
+            draft.Replaces.Count > 0 && (draft.Review.IsAccepted || (!draft.Review.IsRejected && draft.Origin.Author == self))
+        );
         foreach (var correction in corrections.OrderBy(draft => draft.Proposals[0].CreatedAt).ThenBy(draft => draft.Id, StringComparer.Ordinal))
         {
             foreach (var id in correction.Replaces)

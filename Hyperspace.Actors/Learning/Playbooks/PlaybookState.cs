@@ -221,7 +221,8 @@ internal sealed class PlaybookState
         var known = FindLocalRecord(id, audience);
 
         // The playbook also recognizes legacy votes, which must not be signed again as lessons.
-        var proposal = current.FindDraft(id)?.Proposals.Contains(known, ReferenceEqualityComparer.Instance) == true ? known : null;
+        var proposal =
+            known is { IsProposal: true } && current.FindDraft(id)?.Records.Contains(known, ReferenceEqualityComparer.Instance) == true ? known : null;
 
         // An evicted counter resumes from the values in the tombstone. If it restarted at zero, the tombstone would cover the new evidence.
         var covered = known is null ? _localTombstones.Find(Self, id)?.FindListedEvidence(Self) : null;

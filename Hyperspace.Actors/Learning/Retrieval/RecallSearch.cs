@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Search;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -150,6 +152,10 @@ public sealed class RecallSearch : IDisposable
         IEnumerable<RecallHit> GetLinked(string link) => _lessons.GetLinked(link).Where(IsVisible).Select(entry => new RecallHit(entry, null, entry.Text));
     }
 
+    // A review protects the other members. The author's agents need the lesson immediately.
+    private bool IsOwnPending([NotNullWhen(true)] CatalogEntry? entry) =>
+        entry is LessonEntry { Lesson: { Status: LessonStatus.Pending, IsGenerated: false } } && _directory.GetRelation(entry.Author) == PeerRelation.Self;
+
     private bool IsVisible(CatalogEntry entry) => _directory.IsTrusted(entry.Author, entry.Audience);
 
     // Runs under the catalog's lock, so it only records the change.
@@ -192,7 +198,7 @@ public sealed class RecallSearch : IDisposable
             _changes.TryRemove(id, out var entry);
             _lessons.Remove(id);
             _runs.Remove(id);
-            if (entry is RunEntry or LessonEntry { Lesson.Status: LessonStatus.Active })
+            if (entry is RunEntry or LessonEntry { Lesson.Status: LessonStatus.Active } || IsOwnPending(entry))
             {
                 (entry is RunEntry ? _runs : _lessons).Add(entry);
             }

@@ -36,14 +36,15 @@ internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords C
     }
 
     /// <summary>Returns the audience of a run's lessons, or a refusal if the requested audience is outside the run's audience.</summary>
-    /// <param name="lessons">The request.</param>
+    /// <param name="requested">The requested audience, or null for the default.</param>
+    /// <param name="folder">The agent's working directory, or null if it is unknown.</param>
     /// <param name="source">The audience of the run, or null if the request refers to no stored run.</param>
-    public Reply<Audience> GetLessonAudience(TrajectoryCommands.Reflect lessons, Audience? source) =>
-        source is null or { IsPublic: true } ? lessons.Audience ?? GetDefaultAudience(lessons.Folder)
-        : lessons.Audience is null || lessons.Audience == source || lessons.Audience.IsPrivate ? lessons.Audience ?? source
+    public Reply<Audience> GetLessonAudience(Audience? requested, string? folder, Audience? source) =>
+        source is null or { IsPublic: true } ? requested ?? GetDefaultAudience(folder)
+        : requested is null || requested == source || requested.IsPrivate ? requested ?? source
         : new Refusal(
             ErrorCodes.InvalidParams,
-            $"The run's audience is '{Directory.GetAudienceName(source)}', so its lessons cannot go to '{Directory.GetAudienceName(lessons.Audience)}'. "
+            $"The run's audience is '{Directory.GetAudienceName(source)}', so its lessons cannot go to '{Directory.GetAudienceName(requested)}'. "
                 + "Nothing was shared. Omit the audience, or submit the lessons without a reference to the run."
         );
 

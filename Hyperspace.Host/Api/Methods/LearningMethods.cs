@@ -168,7 +168,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
 
     private async Task<Dto.RecordedLessons> ReflectAsync(Dto.LearningReflect request, CancellationToken cancellationToken)
     {
-        var command = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Outcome == "success", request.Insights)
+        var command = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Insights)
         {
             Audience = ResolveAudience(request.Audience),
             Folder = request.Folder,

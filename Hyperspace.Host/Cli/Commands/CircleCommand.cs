@@ -171,7 +171,8 @@ internal static class CircleCommand
             circle =>
                 Print.Lines(
                     circle!["reviewLessons"]!.GetValue<bool>()
-                        ? $"New lessons in '{circle["name"]}' now need an admin's approval. To see them, run: hyperspace lessons list --status pending"
+                        ? $"New lessons in '{circle["name"]}' now need an admin's approval. Example runs and notes are not reviewed. "
+                            + "To see the lessons, run: hyperspace lessons list --status pending"
                         : $"New lessons in '{circle["name"]}' now reach agents without review."
                 )
         );

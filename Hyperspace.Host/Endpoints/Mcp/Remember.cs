@@ -75,7 +75,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         }
 
         ValidateAudience($"Lesson {id}", old.Audience, "Call report_outcome with this ID in 'wrong' and the correction in 'lessons'");
-        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Folder: Caller.Folder);
+        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: old.Audience, Folder: Caller.Folder);
         var lesson = await run.Api.CallAsync(add, cancellationToken);
         run.MarkShown([lesson.Id]);
         return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. "
