@@ -43,7 +43,8 @@ internal sealed class CodingAgent : IDisposable
 {
     public const string Folder = "coding-agents";
     private const string ClosedPort = "http://127.0.0.1:9";
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
+    private const string TimeoutMilliseconds = "600000";
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     private readonly string _root = Directory.CreateTempSubdirectory("hyperspace-agent-").FullName;
     private readonly CodingAgentKind _kind;
@@ -86,9 +87,6 @@ internal sealed class CodingAgent : IDisposable
         Skip.If(reason is not null, reason);
         return new CodingAgent(kind);
     }
-
-    /// <summary>Runs a command of the agent that needs no model, such as <c>mcp list</c>.</summary>
-    public Task<CodingAgentResult> RunAsync(params string[] arguments) => RunAsync([], arguments);
 
     /// <summary>Runs the agent while the model plays a script.</summary>
     /// <param name="script">The model's responses, in order.</param>
@@ -135,7 +133,15 @@ internal sealed class CodingAgent : IDisposable
         {
             CodingAgentKind.ClaudeCode => (
                 [Path.Combine(modules, "@anthropic-ai/claude-code-linux-x64/claude")],
-                new() { ["ANTHROPIC_BASE_URL"] = url, ["ANTHROPIC_API_KEY"] = "scripted" }
+                new()
+                {
+                    ["ANTHROPIC_BASE_URL"] = url,
+                    ["ANTHROPIC_API_KEY"] = "scripted",
+                    // By default, a session starts without an MCP server that is slow to connect.
+                    ["MCP_TIMEOUT"] = TimeoutMilliseconds,
+                    ["MCP_CONNECT_TIMEOUT_MS"] = TimeoutMilliseconds,
+                    ["CLAUDE_CODE_MCP_STARTUP_WAIT_MS"] = TimeoutMilliseconds,
+                }
             ),
             CodingAgentKind.Codex => (
                 [

@@ -15,6 +15,13 @@ public class TranscriptImportTests
     // Sends Ctrl+C to the agent, and runs until the agent stops the command.
     private const string Interrupt = "kill -INT $PPID; exec tail --pid=$PPID -f /dev/null";
 
+    // By default, Codex stops waiting for a script or a command after 10 seconds.
+    private const string Script = """
+        // @exec: {"yield_time_ms": 600000}
+        await tools.exec_command({ cmd: "exit 3", login: false, yield_time_ms: 30000 });
+        await tools.mcp__shop__order({});
+        """;
+
     private static readonly string ShopServer = Path.Combine(NpmFolder.PathOf(CodingAgent.Folder), "shop-server.mjs");
     private static readonly object None = new();
 
@@ -102,7 +109,7 @@ public class TranscriptImportTests
         using var agent = await CodingAgent.CreateAsync(CodingAgentKind.Codex);
         await File.WriteAllTextAsync(Path.Combine(agent.Project, "AGENTS.md"), Secret);
         string[] exec = ["exec", "--skip-git-repo-check", "--sandbox=danger-full-access"];
-        var shop = $$"""--config=mcp_servers.shop={command="node",args=["{{ShopServer}}"],required=true,startup_timeout_sec=120}""";
+        var shop = $$"""--config=mcp_servers.shop={command="node",args=["{{ShopServer}}"],required=true,startup_timeout_sec=600}""";
         await RunAsync(
             agent,
             [
@@ -119,11 +126,7 @@ public class TranscriptImportTests
             ],
             [.. exec, shop, $"# Context from my IDE setup:\n\n## Active selection of the file:\n{Secret}\n## My request for Codex:\nOrder a lamp"]
         );
-        await RunAsync(
-            agent,
-            [Call("exec", """await tools.exec_command({ cmd: "exit 3", login: false }); await tools.mcp__shop__order({});"""), Answer("Both fail.")],
-            [.. exec, shop, "--enable=code_mode", "resume", "--last", "Use a script"]
-        );
+        await RunAsync(agent, [Call("exec", Script), Answer("Both fail.")], [.. exec, shop, "--enable=code_mode", "resume", "--last", "Use a script"]);
 
         // The low limit compacts the conversation after the call.
         await agent.RunAsync([Shell("ls"), Error(400)], [.. exec, "--config=model_auto_compact_token_limit=15", "resume", "--last", "List the files"]);

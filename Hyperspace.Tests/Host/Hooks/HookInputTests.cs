@@ -5,7 +5,7 @@ using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Tests.Host.Hooks;
 
-/// <summary>Verifies how the clients' hook inputs are read. <c>CodingAgentHookTests</c> checks the formats against the real clients.</summary>
+/// <summary>Verifies how the clients' hook inputs are read. <c>CodingAgentTests</c> checks the formats against the real clients.</summary>
 public class HookInputTests
 {
     private static readonly ToolAttempt Make = new("make", "");

@@ -14,7 +14,7 @@ internal static class PatientCurl
         // A child process writes the file: executing it would fail while a fork of this process still held it open for writing.
         using var writer = System.Diagnostics.Process.Start(
             "/bin/sh",
-            ["-c", "printf %s \"$1\" > \"$2\" && chmod +x \"$2\"", "sh", $"#!/bin/sh\nexec '{curl}' \"$@\" -m 60\n", wrapper]
+            ["-c", "printf %s \"$1\" > \"$2\" && chmod +x \"$2\"", "sh", $"#!/bin/sh\nexec '{curl}' \"$@\" -m 600\n", wrapper]
         );
         writer.WaitForExit();
         return $"{folder}{Path.PathSeparator}{path}";

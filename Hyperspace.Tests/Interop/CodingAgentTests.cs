@@ -1,0 +1,188 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Host.Hooks;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Interop;
+
+/// <summary>
+/// Installs Hyperspace in the real coding agents and inspects their model requests. Starting an agent is expensive, so one session covers everything.
+/// The agents' timeouts are raised, so that the results do not depend on the machine's load.
+/// </summary>
+public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
+{
+    private const string Prompt = "Regenerate the invoice fixtures for the billing module";
+    private const string PromptLesson = "Before you regenerate the invoice fixtures for the billing module, set the locale to POSIX.";
+    private const string Error = "undefined reference to zstd_compress";
+    private const string ErrorLesson = $"When the linker reports an {Error}, put -lzstd after the object files.";
+    private const string ReadLesson =
+        "When a file named quota-manifest.toml is not found or does not exist, generate quota-manifest.toml with the bootstrap script.";
+
+    private const string ClaudeSettings = """{ "mcpServers": { "hyperspace": { "alwaysLoad": true } } }""";
+    private const string CodexSettings = "# A comment.\n[mcp_servers.hyperspace]\nrequired = true\nstartup_timeout_sec = 600\n";
+    private const string GeminiSettings = """
+        { /* A comment. */ "security": { "auth": { "selectedType": "gemini-api-key" } }, "privacy": { "usageStatisticsEnabled": false } }
+        """;
+    private const string OpenCodeSettings = """{ /* A comment. */ "mcp": { "hyperspace": { "timeout": 600000 } }, }""";
+
+    [ThoroughTheory]
+    [InlineData(CodingAgentKind.ClaudeCode, "claude", "CLAUDE_CONFIG_DIR", ClaudeSettings)]
+    [InlineData(CodingAgentKind.Codex, "codex", "CODEX_HOME", CodexSettings)]
+    [InlineData(CodingAgentKind.Gemini, "gemini", "GEMINI_CLI_HOME", GeminiSettings)]
+    [InlineData(CodingAgentKind.OpenCode, "opencode", "OPENCODE_CONFIG", OpenCodeSettings)]
+    public async Task Model_receives_tools_lessons_and_a_request_for_a_lesson(CodingAgentKind kind, string name, string variable, string settings)
+    {
+        using var agent = await CodingAgent.CreateAsync(kind);
+        agent.Variables[variable] = Path.Combine(agent.Home, "custom");
+        agent.Variables["PATH"] = PatientCurl.CreatePath(Path.Combine(agent.Home, "bin"));
+        await File.WriteAllTextAsync(Path.Combine(agent.Project, "link.sh"), $"[ $# = 1 ] || {{ echo 'ld: {Error}' >&2; exit 1; }}");
+        var client = McpClientConfiguration.Locate(agent.Home, key => agent.Variables.GetValueOrDefault(key)).Single(known => known.Name == name);
+        Directory.CreateDirectory(Path.GetDirectoryName(client.Files[0])!);
+        await File.WriteAllTextAsync(client.Files[0], settings);
+
+        // The hooks reach a real peer. The MCP server's peer never responds, so the server must list the tools by itself.
+        using var unresponsivePeer = new TcpListener(IPAddress.Loopback, 0);
+        unresponsivePeer.Start();
+        var data = Directory.CreateDirectory(Path.Combine(agent.Home, "Ann's peer")).FullName;
+        await File.WriteAllTextAsync(Path.Combine(data, PeerLocation.UrlFileName), $"http://{unresponsivePeer.LocalEndpoint}/");
+        await File.WriteAllTextAsync(Path.Combine(data, PeerLocation.TokenFileName), "token");
+        File.CreateSymbolicLink(HookEndpoint.GetSocketPath(data), HookEndpoint.GetSocketPath(peer.DataDirectory));
+
+        var (program, arguments) = SelfProcess.GetCommand();
+        var installer = new ClientInstaller(client, data);
+        installer.Install(new ServerCommand([program, .. arguments], []).WithDataDirectory(data));
+        await RaiseHookTimeoutsAsync(client);
+
+        var api = peer.Services.GetRequiredService<IHyperspaceApi>();
+        foreach (var lesson in (string[])[PromptLesson, ErrorLesson, ReadLesson])
+        {
+            await api.CallAsync(new LessonsAdd(lesson));
+            await Eventually.PollAsync(() => api.CallAsync(new LearningRecall(lesson)), items => items.Any(item => item.Text == lesson));
+        }
+
+        var (failing, fixedCommand) = (RunCommand(kind, "sh link.sh"), RunCommand(kind, "sh link.sh --libraries-last"));
+        var result = await RunAsync(agent, kind, [failing, failing, ReadMissingFile(kind, agent), fixedCommand, failing, fixedCommand]);
+
+        // A request repeats the whole conversation, so the counts are cumulative.
+        Assert.Equal([1, 1, 1, 1, 1, 1, 1], Count(result, PromptLesson));
+        Assert.Equal([0, 1, 1, 1, 1, 1, 1], Count(result, ErrorLesson));
+        Assert.Equal([0, 0, 0, 0, 1, 1, 1], Count(result, HookResponder.LessonRequest));
+        Assert.Equal([0, 0, 0, kind == CodingAgentKind.Gemini ? 0 : 1, 1, 1, 1], Count(result, ReadLesson));
+        Assert.DoesNotContain(0, Count(result, "hyperspace-lessons"));
+
+        // Codex hides MCP tools until the model searches for them, but its session fails unless a required server has listed its tools.
+        Assert.True(kind == CodingAgentKind.Codex || result.Requests[^1]["tools"]!.ToJsonString().Contains("find_tools", StringComparison.Ordinal));
+        Assert.DoesNotMatch("(?i)hook.*(fail|error|block)", result.Output);
+
+        // The agent may have rewritten its configuration during the session.
+        installer.Uninstall();
+        var files = client.Files.Concat(GetHookFiles(client)).Where(File.Exists);
+        Assert.All(files, file => Assert.DoesNotMatch("\"--data\"|--unix-socket", File.ReadAllText(file)));
+    }
+
+    /// <summary>The shell hooks of the other agents are tested without a peer in <see cref="HookEndpointTests"/>.</summary>
+    [ThoroughFact]
+    public async Task Opencode_plugin_changes_nothing_when_the_peer_is_down()
+    {
+        const string Script = """
+            import { deepStrictEqual } from "node:assert";
+            const plugin = await (await import(process.env.PLUGIN)).Hyperspace({ directory: "/" });
+            const outputs = {
+              "chat.message": { message: { id: "m" }, parts: [{ id: "p", type: "text", text: "Link it" }] },
+              "tool.execute.after": { output: "Failed.", metadata: { exit: 1 } },
+              "experimental.chat.messages.transform": { messages: [{ parts: [{ id: "t", type: "tool", state: { status: "error", error: "Failed." } }] }] },
+            };
+            for (const [name, hook] of Object.entries(plugin)) {
+              const output = structuredClone(outputs[name]);
+              await hook({ sessionID: "s", tool: "bash", args: { command: "make" } }, output);
+              deepStrictEqual(output, outputs[name]);
+            }
+            console.log(Object.keys(plugin).length);
+            """;
+        using var agent = await CodingAgent.CreateAsync(CodingAgentKind.OpenCode);
+        var client = McpClientConfiguration.Locate(agent.Home, _ => null).Single(known => known.Name == McpClientConfiguration.OpenCode);
+        new ClientInstaller(client, agent.Home).Install(new ServerCommand(["hyperspace"], []).WithDataDirectory(agent.Home));
+        var plugin = Path.Combine(agent.Home, "plugin.mjs");
+        File.Copy(Path.Combine(client.Folder, "plugins", "hyperspace.js"), plugin);
+        var environment = new Dictionary<string, string>
+        {
+            ["PATH"] = agent.Variables["PATH"]!,
+            ["SCRIPT"] = Script,
+            ["PLUGIN"] = plugin,
+        };
+
+        // The second run has no curl.
+        const string Node = """ "$node" --input-type=module -e "$SCRIPT" """;
+        Assert.Equal(new CliResult(0, "3\n3\n", ""), await Shell.RunAsync($"node=$(node -p process.execPath); {Node} && PATH=/missing {Node}", environment));
+    }
+
+    private static IEnumerable<string> GetHookFiles(McpClientConfiguration client) =>
+        ((string[])["settings.json", "hooks.json"]).Select(name => Path.Combine(client.Folder, name)).Where(File.Exists);
+
+    private static async Task RaiseHookTimeoutsAsync(McpClientConfiguration client)
+    {
+        // Gemini CLI counts milliseconds, and the others count seconds.
+        var timeout = client.Name == McpClientConfiguration.Gemini ? 600_000 : 600;
+        foreach (var file in GetHookFiles(client))
+        {
+            var text = await File.ReadAllTextAsync(file);
+            await File.WriteAllTextAsync(file, text.Replace("\"command\",", $"\"command\", \"timeout\": {timeout},", StringComparison.Ordinal));
+        }
+    }
+
+    private static async Task<CodingAgentResult> RunAsync(CodingAgent agent, CodingAgentKind kind, ModelStep[] calls)
+    {
+        string[] arguments = kind switch
+        {
+            CodingAgentKind.ClaudeCode => ["-p", Prompt, "--allowedTools", "Bash,mcp__hyperspace"],
+            // The flag stands in for the user's review of the hooks.
+            CodingAgentKind.Codex => ["exec", "--skip-git-repo-check", "--sandbox=danger-full-access", "--dangerously-bypass-hook-trust", Prompt],
+            CodingAgentKind.Gemini => ["--yolo", "-p", Prompt],
+            _ => ["run", "--title", "Test", Prompt],
+        };
+        var result = await agent.RunAsync([.. calls, ModelStep.Answer("All finished.")], arguments);
+        Assert.True(result.ExitCode == 0 && result.Output.Contains("All finished.", StringComparison.Ordinal), result.Output);
+        return result;
+    }
+
+    private static ModelStep RunCommand(CodingAgentKind kind, string command) =>
+        kind switch
+        {
+            CodingAgentKind.ClaudeCode => ModelStep.Call("Bash", new { command }),
+            CodingAgentKind.Codex => ModelStep.Call(
+                "exec_command",
+                new
+                {
+                    cmd = command,
+                    login = false,
+                    yield_time_ms = 30_000,
+                }
+            ),
+            CodingAgentKind.Gemini => ModelStep.Call("run_shell_command", new { command }),
+            _ => ModelStep.Call("bash", new { command, description = "Link" }),
+        };
+
+    private static ModelStep ReadMissingFile(CodingAgentKind kind, CodingAgent agent)
+    {
+        var path = Path.Combine(agent.Project, "quota-manifest.toml");
+        return kind switch
+        {
+            CodingAgentKind.ClaudeCode => ModelStep.Call("Read", new { file_path = path }),
+            CodingAgentKind.Codex => RunCommand(kind, "cat quota-manifest.toml"),
+            CodingAgentKind.Gemini => ModelStep.Call("read_file", new { file_path = path }),
+            _ => ModelStep.Call("read", new { filePath = path }),
+        };
+    }
+
+    private static int[] Count(CodingAgentResult result, string text) =>
+        [.. result.Requests.Select(request => Regex.Count(JsonSerializer.Serialize(request), Regex.Escape(text)))];
+}
