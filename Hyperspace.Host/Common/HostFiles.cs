@@ -18,6 +18,9 @@ internal static class HostFiles
     /// <summary>The name of the Unix domain socket that serves the hooks of coding agents.</summary>
     public const string HookSocket = "hooks.sock";
 
+    /// <summary>The name of the folder with the formatting that <c>hyperspace mcp uninstall</c> restores.</summary>
+    public const string InstallPatches = "mcp-install";
+
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
@@ -25,6 +28,7 @@ internal static class HostFiles
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ImportedRuns, DataFileUses.Backup),
             new DataFile(HookSocket),
+            new DataFile(InstallPatches, Kind: DataFileKind.Folder),
             new DataFile(DataDirectoryLock.FileName),
             new DataFile(PeerLocation.UrlFileName),
             new DataFile(ApiPort.StandbyFileName),

@@ -12,9 +12,16 @@ internal sealed class RestoreDirectory : IDisposable
 {
     private const string StagingFolderName = ".restoring";
 
-    // These entries do not count as content. An empty volume may have lost+found, a check for a running peer leaves the lock file, and a failed start leaves
-    // the log.
-    private static readonly string[] IgnoredEntries = ["lost+found", DataDirectoryLock.FileName, BackgroundFiles.LogFileName, StagingFolderName];
+    // These entries do not count as content. An empty volume may have lost+found, a check for a running peer leaves the lock file, a failed start leaves
+    // the log, and a user may configure an MCP client before restoring.
+    private static readonly string[] IgnoredEntries =
+    [
+        "lost+found",
+        DataDirectoryLock.FileName,
+        BackgroundFiles.LogFileName,
+        HostFiles.InstallPatches,
+        StagingFolderName,
+    ];
 
     private readonly string _directory;
     private readonly string[] _names;

@@ -88,13 +88,14 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
 
         var volume = _directory.CreateSubdirectory("volume");
         volume.CreateSubdirectory("lost+found");
+        volume.CreateSubdirectory("mcp-install");
         using var stop = new CancellationTokenSource();
         await using (var archive = File.OpenRead(Archive))
         {
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Backup.RestoreAsync(archive, volume.FullName, (_, _) => stop.Cancel(), stop.Token));
         }
 
-        Assert.Equal(["lock", "lost+found"], volume.EnumerateFileSystemInfos().Select(i => i.Name).Order(StringComparer.Ordinal));
+        Assert.Equal(["lock", "lost+found", "mcp-install"], volume.EnumerateFileSystemInfos().Select(i => i.Name).Order(StringComparer.Ordinal));
 
         // Simulate a process that was killed while it moved the files.
         var folder = volume.CreateSubdirectory(".restoring");

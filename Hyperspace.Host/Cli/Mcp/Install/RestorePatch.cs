@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
@@ -15,8 +16,6 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 /// <param name="Middle">The original bytes between the two.</param>
 internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] Middle)
 {
-    private const string FolderName = "mcp-install";
-
     /// <summary>Stores the patch that turns the uninstalled text of a file into its original text.</summary>
     public static void Save(string dataDirectory, string file, string uninstalled, string original)
     {
@@ -25,7 +24,7 @@ internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] 
         var suffix = from.Skip(prefix).Reverse().Zip(to.Skip(prefix).Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
         var patch = new RestorePatch(ComputeHash(uninstalled), prefix, suffix, to[prefix..^suffix]);
         PrivateFiles.CreateDirectory(dataDirectory);
-        PrivateFiles.CreateDirectory(Path.Combine(dataDirectory, FolderName));
+        PrivateFiles.CreateDirectory(Path.Combine(dataDirectory, HostFiles.InstallPatches));
         PrivateFiles.Write(GetPath(dataDirectory, file), JsonSerializer.SerializeToUtf8Bytes(patch));
     }
 
@@ -52,7 +51,7 @@ internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] 
         }
     }
 
-    private static string GetPath(string dataDirectory, string file) => Path.Combine(dataDirectory, FolderName, $"{ComputeHash(file)}.json");
+    private static string GetPath(string dataDirectory, string file) => Path.Combine(dataDirectory, HostFiles.InstallPatches, $"{ComputeHash(file)}.json");
 
     private static string ComputeHash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
 }
