@@ -31,10 +31,13 @@ internal static class HookCommand
             Marker + client,
         ];
 
-    /// <summary>Returns the command for a POSIX shell or PowerShell. It always exits with code 0, because other codes make clients warn or block.</summary>
+    /// <summary>
+    /// Returns the command for a POSIX shell or PowerShell. It always exits with code 0, because other codes make clients warn or block. If curl is missing,
+    /// cat reads the input, so that the client does not write to a closed pipe.
+    /// </summary>
     /// <inheritdoc cref="GetArguments" path="/param"/>
     public static string GetShellCommand(string dataDirectory, string client) =>
-        $"{string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))}{(OperatingSystem.IsWindows() ? "" : " 2>/dev/null")}; exit 0";
+        $"{string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))}{(OperatingSystem.IsWindows() ? "" : " 2>/dev/null || cat >/dev/null 2>&1")}; exit 0";
 
     private static string Quote(string argument) =>
         argument.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '/' or ':' or '_')

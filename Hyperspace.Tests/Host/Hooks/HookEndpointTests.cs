@@ -63,8 +63,15 @@ public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<P
             socket!.Listen();
         }
 
+        if (state == "without curl")
+        {
+            File.CreateSymbolicLink(Path.Combine(data, "cat"), "/bin/cat");
+        }
+
+        // The input is larger than a pipe's buffer, so the writer fails unless the hook reads all of it.
         var environment = state == "without curl" ? new Dictionary<string, string> { ["PATH"] = data } : [];
-        Assert.Equal(new CliResult(0, "", ""), await Shell.RunAsync($"echo '{{}}' 2>/dev/null | {HookCommand.GetShellCommand(data, "claude")}", environment));
+        var script = $"(printf %200000s . || echo 'Broken pipe.' >&2) | ({HookCommand.GetShellCommand(data, "claude")})";
+        Assert.Equal(new CliResult(0, "", ""), await Shell.RunAsync($"trap '' PIPE; {script}", environment));
     }
 
     [Fact]
