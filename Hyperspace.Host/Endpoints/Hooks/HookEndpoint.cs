@@ -49,7 +49,7 @@ internal static class HookEndpoint
             socket?.Dispose();
             warn(
                 $"Hooks for coding agents are disabled, because the socket {path} cannot be created: {e.Message.ReplaceLineEndings(" ")} "
-                    + "To use hooks, choose a data directory on a local disk with a path of at most 90 characters."
+                    + $"To use hooks, choose a data directory on a local disk with a path of at most {HookLimits.MaxDataDirectoryBytes} bytes."
             );
             return null;
         }

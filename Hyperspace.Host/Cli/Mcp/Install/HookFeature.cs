@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
@@ -22,6 +23,14 @@ internal sealed class HookFeature : IClientFeature
         {
             changes.Notes.Add($"Hooks will not be installed, because the data directory '{data}' is not an absolute path. Pass --data to install them.");
             return;
+        }
+
+        if (Encoding.UTF8.GetByteCount(Path.TrimEndingDirectorySeparator(data)) > HookLimits.MaxDataDirectoryBytes)
+        {
+            changes.Notes.Add(
+                $"The hooks may have no effect, because the data directory's path is longer than {HookLimits.MaxDataDirectoryBytes} bytes: {data}. "
+                    + "Move the directory, then install again with --data."
+            );
         }
 
         var isChanged =
