@@ -23,17 +23,25 @@ internal static class McpInstallCommand
         };
         var (budget, pin, yes) = (McpCommand.CreateBudgetOption(), McpCommand.CreatePinOption(), CreateYesOption());
         var noHooks = new Option<bool>("--no-hooks") { Description = "Omit the hooks and the skill that add lessons to a coding agent's context." };
+        var hooks = new Option<bool>("--hooks") { Description = "Add the hooks and the skill after an earlier install with --no-hooks." };
         return new Command("install", "Add Hyperspace to an MCP client's configuration. Shows the change first, and keeps the settings of an earlier install.")
         {
             name,
             budget,
             pin,
             noHooks,
+            hooks,
             yes,
         }.WithHandler(
             WithFileErrors(
                 async (parsed, cancellationToken) =>
                 {
+                    bool? withHooks = (parsed.GetValue(hooks), parsed.GetValue(noHooks)) switch
+                    {
+                        (true, true) => throw CommandException.Usage("--hooks and --no-hooks cannot be combined. Pass one of them."),
+                        (false, false) => null,
+                        var (isWanted, _) => isWanted,
+                    };
                     var client = parsed.GetValue(name) is { } given ? FindClient(given) : null;
                     var server = GetServerCommand(parsed, client);
                     var data = server.DataDirectory ?? PeerLocation.DefaultDataDirectory;
@@ -54,7 +62,7 @@ internal static class McpInstallCommand
                         return 0;
                     }
 
-                    var installer = new ClientInstaller(client, GetPatchDirectory(server)) { WithHooks = !parsed.GetValue(noHooks) };
+                    var installer = new ClientInstaller(client, GetPatchDirectory(server)) { WithHooks = withHooks };
                     var changes = installer.PlanInstall(server);
                     if (changes.Changed.Count == 0)
                     {
@@ -93,7 +101,7 @@ internal static class McpInstallCommand
 
                     foreach (var change in changed)
                     {
-                        Console.Out.WriteLine(change.After is null ? $"{change.Path} will be deleted." : $"Hyperspace will be removed from {change.Path}.");
+                        Console.Out.WriteLine(change.DescribeRemoval("Hyperspace"));
                     }
 
                     return Task.FromResult(Apply(parsed.GetValue(yes), installer.Uninstall, $"Uninstalled. Restart {client.Title}."));

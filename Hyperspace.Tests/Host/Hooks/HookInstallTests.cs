@@ -50,14 +50,28 @@ public sealed class HookInstallTests : IDisposable
     [Theory]
     [InlineData("claude", ".claude.json")]
     [InlineData("opencode", "opencode.json")]
-    public void Install_without_hooks_leaves_only_the_server_entry(string client, string file)
+    public void Install_without_hooks_removes_them_until_they_are_requested_again(string client, string file)
     {
         CreateInstaller(client).Install(GetServer("data"));
+        var withHooks = ReadAll();
 
-        Assert.Equal(2, CreateInstaller(client, withHooks: false).PlanInstall(GetServer("data")).Notes.Count);
         CreateInstaller(client, withHooks: false).Install(GetServer("data"));
-        Assert.Equal(file, Path.GetFileName(Assert.Single(ReadAll().Keys)));
+        CreateInstaller(client).Install(GetServer("other"));
+        Assert.Equal([file], ReadAll().Keys.Select(path => Path.GetFileName(path)).Where(name => name != "hyperspace-no-hooks"));
+
+        CreateInstaller(client, withHooks: true).Install(GetServer("data"));
+        Assert.Equal(withHooks, ReadAll());
+
+        CreateInstaller(client, withHooks: false).Install(GetServer("data"));
+        CreateInstaller(client).Uninstall();
+        Assert.Empty(ReadAll());
     }
+
+    [Fact]
+    public void Install_warns_about_a_data_directory_that_is_too_long_for_the_socket() =>
+        Assert.Contains(CreateInstaller("claude").PlanInstall(GetServer(new string('é', 45))).Notes, note =>
+            note.Contains("longer than 90 bytes", StringComparison.Ordinal)
+        );
 
     [Fact]
     public void Uninstall_keeps_a_hook_that_the_user_added_to_the_same_group()
@@ -97,7 +111,7 @@ public sealed class HookInstallTests : IDisposable
         Assert.DoesNotContain(changes.Changed, change => change.After!.Contains("trusted", StringComparison.Ordinal));
     }
 
-    private ClientInstaller CreateInstaller(string client, bool withHooks = true) =>
+    private ClientInstaller CreateInstaller(string client, bool? withHooks = null) =>
         new(McpClientConfiguration.Locate(Home, _ => null).Single(known => known.Name == client), Path.Combine(_root.FullName, "patches"))
         {
             WithHooks = withHooks,

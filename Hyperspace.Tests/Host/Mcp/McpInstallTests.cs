@@ -10,12 +10,12 @@ public sealed class McpInstallTests : IDisposable
     public void Dispose() => _home.Delete(recursive: true);
 
     [Fact]
-    public async Task Reinstall_keeps_the_budget_and_data_directory_and_uninstall_restores_the_file()
+    public async Task Reinstall_keeps_the_options_and_uninstall_restores_the_file()
     {
         const string Original = """{"theme":"dark","mcpServers":{"other":{"command":"x"}}}""";
         var (file, data) = (Path.Combine(_home.FullName, ".claude.json"), Path.Combine(_home.FullName, "data"));
         await File.WriteAllTextAsync(file, Original);
-        var result = await RunAsync(data, "install", "claude", "--budget", "25", "--yes");
+        var result = await RunAsync(data, "install", "claude", "--budget", "25", "--no-hooks", "--yes");
         Assert.True(result.ExitCode == 0, result.Errors);
         Assert.Contains("existing file", result.Output, StringComparison.Ordinal);
         var arguments = JsonNode.Parse(await File.ReadAllTextAsync(file))!["mcpServers"]!["hyperspace"]!["args"]!.AsArray();

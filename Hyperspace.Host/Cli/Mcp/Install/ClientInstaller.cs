@@ -8,23 +8,25 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     /// <summary>The features that <see cref="WithHooks"/> controls.</summary>
     private static readonly IClientFeature[] HookFeatures = [new HookFeature(), new SkillFeature()];
 
-    /// <summary>Everything that is installed. Add new features here.</summary>
-    private static readonly IClientFeature[] Features = [new ServerEntryFeature(), .. HookFeatures];
+    private static readonly IClientFeature NoHooks = new NoHooksFeature();
 
-    /// <summary>Whether to install the hooks and the skill. If false, installing removes them.</summary>
-    public bool WithHooks { get; init; } = true;
+    /// <summary>Everything that is installed. Add new features here.</summary>
+    private static readonly IClientFeature[] Features = [new ServerEntryFeature(), .. HookFeatures, NoHooks];
+
+    /// <summary>Whether to install the hooks and the skill. If false, installing removes them. If null, the earlier install's choice applies.</summary>
+    public bool? WithHooks { get; init; }
 
     /// <summary>Returns the changes that <see cref="Install"/> would make.</summary>
     public FileChanges PlanInstall(ServerCommand server)
     {
         var changes = new FileChanges();
-        IClientFeature[] excluded = WithHooks ? [] : HookFeatures;
+        IClientFeature[] excluded = (WithHooks ?? !NoHooksFeature.IsInstalled(client)) ? [NoHooks] : HookFeatures;
         foreach (var feature in excluded)
         {
             feature.Uninstall(client, changes);
         }
 
-        changes.Notes.AddRange(changes.Changed.Select(change => $"The Hyperspace hooks or skill will be removed from {change.Path}."));
+        changes.Notes.AddRange(changes.Changed.Select(change => change.DescribeRemoval("The Hyperspace hooks")));
         foreach (var feature in Features.Except(excluded))
         {
             feature.Install(client, server, changes);

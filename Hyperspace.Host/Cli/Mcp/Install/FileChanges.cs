@@ -7,7 +7,11 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 /// <param name="Path">The file's path.</param>
 /// <param name="Before">The current contents, or null if the file does not exist.</param>
 /// <param name="After">The new contents, or null to delete the file.</param>
-internal sealed record FileChange(string Path, string? Before, string? After);
+internal sealed record FileChange(string Path, string? Before, string? After)
+{
+    /// <summary>Returns the preview line for a change that removes something from the file.</summary>
+    public string DescribeRemoval(string removed) => After is null ? $"{Path} will be deleted." : $"{removed} will be removed from {Path}.";
+}
 
 /// <summary>Collects changes to text files in memory, so that they can be shown first, and so that one invalid file prevents all of them.</summary>
 /// <param name="basis">Earlier changes to build on, or null to start from the files on disk.</param>

@@ -3,7 +3,8 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 /// <summary>Installs whole files from embedded templates. A marker comment identifies such a file, so that a user's file with the same name is kept.</summary>
 internal static class ManagedFile
 {
-    private const string Marker = "Written by 'hyperspace mcp install'";
+    /// <summary>The text that every such file must contain.</summary>
+    public const string Marker = "Written by 'hyperspace mcp install'";
 
     /// <summary>Returns the text of an embedded template.</summary>
     public static string ReadTemplate(string name)

@@ -22,6 +22,9 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
             Environment.GetEnvironmentVariable
         );
 
+    /// <summary>Whether the client supports the hooks and the skill.</summary>
+    public bool IsCodingAgent => Name is Claude or Codex or Gemini or OpenCode;
+
     /// <summary>Returns the supported clients, located as each client locates itself.</summary>
     /// <param name="home">The user's home directory.</param>
     /// <param name="environment">Returns the value of an environment variable.</param>

@@ -24,7 +24,5 @@ internal sealed class SkillFeature : IClientFeature
     }
 
     private static string? GetPath(McpClientConfiguration client) =>
-        client.Name is McpClientConfiguration.Claude or McpClientConfiguration.Codex or McpClientConfiguration.Gemini or McpClientConfiguration.OpenCode
-            ? Path.Combine(client.Folder, "skills", "hyperspace-lessons", FileName)
-            : null;
+        client.IsCodingAgent ? Path.Combine(client.Folder, "skills", "hyperspace-lessons", FileName) : null;
 }
