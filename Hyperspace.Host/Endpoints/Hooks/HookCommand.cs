@@ -37,7 +37,8 @@ internal static class HookCommand
     /// </summary>
     /// <inheritdoc cref="GetArguments" path="/param"/>
     public static string GetShellCommand(string dataDirectory, string client) =>
-        $"{string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))}{(OperatingSystem.IsWindows() ? "" : " 2>/dev/null || cat >/dev/null 2>&1")}; exit 0";
+        string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))
+        + (OperatingSystem.IsWindows() ? "; exit 0" : " 2>/dev/null || cat >/dev/null 2>&1; exit 0");
 
     private static string Quote(string argument) =>
         argument.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '/' or ':' or '_')
