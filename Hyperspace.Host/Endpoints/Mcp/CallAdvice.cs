@@ -42,8 +42,9 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
 
+        // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
         var query = Truncation.ToBytes(
-            $"{search?.Query} {ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId)?.Definition.Description}",
+            $"{ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId)?.Definition.Description}",
             MaxQueryLength
         );
         var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore).Select(tool => tool.Id.Value);

@@ -109,6 +109,13 @@ public sealed partial class McpLessonTests
         var similar = await RegisterAsync(user, backend, "meteo", "Returns a city's weather forecast.");
         Assert.Equal([similar], GetListedTools(await CallAsync(agent, "call_tool", new { tool = failing, arguments = new { fail = "down" } })));
 
+        // A search that covers several tasks does not make their tools alternatives.
+        var stock = await RegisterAsync(user, backend, "stock_level", "Returns the units of a product in stock.");
+        await RegisterAsync(user, backend, "send_statement", "Emails an account statement to a customer.");
+        var listed = GetListedTools(await CallAsync(agent, "find_tools", new { task = "email a customer an account statement, check stock", limit = 10 }));
+        Assert.Contains(stock, listed);
+        Assert.Empty(GetListedTools(await CallAsync(agent, "call_tool", new { tool = stock, arguments = new { fail = "down" } })));
+
         async Task<List<string>> FindAsync(decimal maxPrice)
         {
             var search = new
