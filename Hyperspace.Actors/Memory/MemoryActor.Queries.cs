@@ -97,7 +97,7 @@ internal sealed partial class MemoryActor
     {
         var (now, count) = (_services.Time.GetUtcNow(), 0L);
         var (scores, frequencies) = (new Dictionary<string, double>(StringComparer.Ordinal), new Dictionary<uint, long>());
-        foreach (var terms in find.Windows)
+        foreach (var terms in find.Windows.Select(window => window.Terms))
         {
             var own = _notes.Search(terms, NoteFilter.All, now, find.Limit);
             var merged = RecallResult.Merge([own.Private, own.Shared, _circleNotes.Search(terms, NoteFilter.All, now, find.Limit)], terms.Length);
@@ -114,9 +114,8 @@ internal sealed partial class MemoryActor
         }
 
         var notes = scores.OrderByDescending(note => note.Value).Take(find.Limit).Select(note => ReadLocal(note.Key) ?? ReadCircleNote(note.Key));
-        Sender.Tell(
-            new NoteCandidates(NoteOrder.PutReplacementsFirst([.. notes.OfType<MemoryNote>()], id => ReadMatching(id, NoteFilter.All)), count, frequencies)
-        );
+        var ordered = NoteOrder.PutReplacementsFirst([.. notes.OfType<MemoryNote>()], id => ReadMatching(id, NoteFilter.All));
+        Sender.Tell(new NoteCandidates(ordered, count, [.. frequencies.Select(pair => new TermCount(pair.Key, pair.Value))]));
     }
 
     private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)

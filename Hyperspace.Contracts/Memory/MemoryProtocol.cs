@@ -51,7 +51,7 @@ public static class MemoryCommands
     /// <summary>Finds the own and circle notes that may match a query, for ranking by the caller. Replies with <see cref="NoteCandidates"/>.</summary>
     /// <param name="Windows">The distinct search terms of each section of the query.</param>
     /// <param name="Limit">The maximum number of notes, not counting the notes that replace them.</param>
-    public sealed record FindCandidates(IReadOnlyList<uint[]> Windows, int Limit);
+    public sealed record FindCandidates(IReadOnlyList<QueryWindow> Windows, int Limit);
 
     /// <summary>Gets a note by ID. Replies with <see cref="MemoryNote"/>.</summary>
     public sealed record Get(string Id);
@@ -166,11 +166,17 @@ public sealed record MemoriesFound(IReadOnlyList<MemoryNote> Notes);
 /// <param name="Notes">The notes. A note that replaces another note precedes it.</param>
 /// <param name="Count">The number of searched notes.</param>
 /// <param name="DocumentFrequencies">For each query term, the number of notes that contain it or are adjacent to such a note.</param>
-public sealed record NoteCandidates(IReadOnlyList<MemoryNote> Notes, long Count, IReadOnlyDictionary<uint, long> DocumentFrequencies)
+public sealed record NoteCandidates(IReadOnlyList<MemoryNote> Notes, long Count, IReadOnlyList<TermCount> DocumentFrequencies)
 {
     /// <summary>The result for a peer without notes.</summary>
-    public static NoteCandidates None { get; } = new([], 0, new Dictionary<uint, long>());
+    public static NoteCandidates None { get; } = new([], 0, []);
 }
+
+/// <summary>The term hashes of one section of a query.</summary>
+public sealed record QueryWindow(uint[] Terms);
+
+/// <summary>The number of notes that contain a term.</summary>
+public sealed record TermCount(uint Term, long Count);
 
 /// <summary>Confirms that notes were deleted.</summary>
 /// <param name="Count">The number of notes deleted.</param>

@@ -62,7 +62,7 @@ public sealed class RecallSearch : IDisposable
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             ApplyChanges();
-            var frequencies = new Dictionary<uint, long>(notes.DocumentFrequencies);
+            var frequencies = notes.DocumentFrequencies.ToDictionary(term => term.Term, term => term.Count);
             var lessons = _lessons.Search(query, entry => options.IncludesLessons && IsVisible(entry), RecallLimits.MaxLessons, frequencies);
             var runs = _runs.Search(query, IsVisible, RecallLimits.MaxCandidates, frequencies);
 

@@ -46,7 +46,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         };
         await catalog.WaitUntilCurrentAsync(cancellationToken);
         var query = search.Parse(request.Query);
-        var find = new MemoryCommands.FindCandidates(query.Terms, RecallLimits.MaxCandidates);
+        var find = new MemoryCommands.FindCandidates([.. query.Terms.Select(terms => new QueryWindow(terms))], RecallLimits.MaxCandidates);
         var notes = kinds.Contains(NoteKind)
             ? await actors.AskAsync<ActorKeys.Memory, NoteCandidates>(find, cancellationToken: cancellationToken)
             : NoteCandidates.None;
