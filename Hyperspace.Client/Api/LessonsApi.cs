@@ -32,7 +32,7 @@ public sealed record LearningRecall(
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(64)] string? Project = null,
-    [AllowedValues("active", "pending", "replaced", null)] string? Status = null,
+    [AllowedValues("active", "pending", "replaced")] string? Status = null,
     [Range(1, 1000)] int Limit = 50,
     [Range(0, int.MaxValue)] int Offset = 0
 ) : IRequest<LessonPage>;
