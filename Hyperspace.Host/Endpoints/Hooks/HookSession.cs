@@ -16,6 +16,8 @@ internal sealed record HookDecision(IReadOnlyList<string> Queries, ToolAttempt? 
 /// </summary>
 internal sealed partial record HookSession
 {
+    private const int MinPromptLength = 10;
+
     private ImmutableList<string> Shown { get; init; } = [];
 
     private ImmutableList<ToolAttempt> Unfixed { get; init; } = [];
@@ -34,6 +36,8 @@ internal sealed partial record HookSession
         var next = this with { DeferredQuery = null };
         return observed switch
         {
+            // A prompt such as "continue" describes no task, but would match any lesson with that word.
+            HookEvent.PromptSubmitted submitted when submitted.Prompt.Trim().Length < MinPromptLength => (next with { MayAsk = true }, new([])),
             HookEvent.PromptSubmitted submitted => (next with { MayAsk = true }, new([.. ToQueries(submitted.Prompt.Trim())])),
             HookEvent.ToolFailed { AcceptsContext: false } failed => (
                 AddFailure(failed.Attempt) with

@@ -28,6 +28,10 @@ public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<P
         await Eventually.PollAsync(() => api.CallAsync(new LearningRecall(Prompt)), items => items.Count > 0);
 
         Assert.Equal("", await SubmitAsync("Translate the brochure into French", "first"));
+
+        // A single word is enough for a search, but not for a hook.
+        Assert.NotEmpty(await api.CallAsync(new LearningRecall("link")));
+        Assert.Equal("", await SubmitAsync("link", "first"));
         var output = JsonNode.Parse(await SubmitAsync(Prompt, "first"))!["hookSpecificOutput"]!;
         Assert.Equal("UserPromptSubmit", (string?)output["hookEventName"]);
         Assert.EndsWith(Lesson, (string?)output["additionalContext"], StringComparison.Ordinal);
