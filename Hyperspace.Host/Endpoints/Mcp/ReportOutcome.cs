@@ -29,7 +29,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         "score":{"type":"number","description":"0 (failure) to 1 (success)."},
         "task":{"type":"string","description":"What was asked."},
         "task_type":{"type":"string","description":"Tag, e.g. ci-fix."},
-        "lessons":{"type":"array","items":{"type":"string"},"description":"New advice, one per surprise: exact tool name, symptom, fix."},
+        "lessons":{"type":"array","items":{"type":"string"},"description":"New advice, one per surprise: exact tool name, rule, symptom."},
         "helped":{"type":"array","items":{"type":"string"},"description":"IDs of lessons that helped."},
         "wrong":{"type":"array","items":{"type":"string"},"description":"IDs of wrong lessons."}
         },"required":["score"]}
