@@ -43,10 +43,7 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
 
         // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
-        var query = Truncation.ToBytes(
-            $"{ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId)?.Definition.Description}",
-            MaxQueryLength
-        );
+        var query = Truncation.ToBytes($"{ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId)?.Definition.Description}", MaxQueryLength);
         var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore).Select(tool => tool.Id.Value);
         foreach (var id in writer.GetSubstitutes(toolId).ToList().Concat(similar).Where(id => id != toolId && writer.MaySuggest(id)).Take(MaxCandidates))
         {
