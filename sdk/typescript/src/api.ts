@@ -784,7 +784,7 @@ export interface LessonsAddParams {
   audience?: string | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle and names the project. */
   folder?: string | null | undefined
-  /** The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson. */
+  /** The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson. A new lesson from a private or circle run stays within that run's audience. */
   trajectoryId?: string | null | undefined
 }
 
@@ -807,7 +807,7 @@ export interface LessonsListParams {
   /** Selects the lessons from this repository. */
   project?: string | null | undefined
   /** Selects the lessons with this status. The default is all statuses. */
-  status?: "active" | "pending" | "replaced" | null
+  status?: "active" | "pending" | "replaced" | null | undefined
   /** The maximum number of lessons to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of lessons to skip. Default: 0. */

@@ -625,7 +625,8 @@ class LessonsMethods(Methods):
         audience: The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or
             private.
         folder: The absolute path of the agent's working directory, which selects the default circle and names the project.
-        trajectory_id: The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson.
+        trajectory_id: The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson. A new
+            lesson from a private or circle run stays within that run's audience.
         """
         params = {
             "text": text,
@@ -659,7 +660,7 @@ class LessonsMethods(Methods):
         *,
         task_type: Optional[str] = None,
         project: Optional[str] = None,
-        status: Optional[Literal["active", "pending", "replaced", null]] = None,
+        status: Optional[Literal["active", "pending", "replaced"]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
     ) -> api.LessonPage:
