@@ -16,6 +16,19 @@ public enum PeerProfile
     Relay,
 }
 
+/// <summary>The extent to which a peer joins the public network.</summary>
+public enum NetworkMode
+{
+    /// <summary>Uses only the addresses that the user supplied.</summary>
+    Off,
+
+    /// <summary>Uses the public DHT and relays, but serves only the members of its circles.</summary>
+    Circles,
+
+    /// <summary>Finds and serves any peer.</summary>
+    Public,
+}
+
 /// <summary>The data about runs that strangers receive by default.</summary>
 public enum ShareMode
 {
@@ -70,6 +83,18 @@ public sealed record PeerOptions
 
     /// <summary>The multiaddrs (including <c>/p2p/…</c>) of the bootstrap peers.</summary>
     public IReadOnlyList<Multiaddr> Bootstrap { get; init; } = [];
+
+    /// <summary>The extent to which this peer joins the public network. The default is <see cref="NetworkMode.Off"/>.</summary>
+    public NetworkMode Network { get; init; } = NetworkMode.Off;
+
+    /// <summary>The multiaddrs of the public DHT's bootstrap nodes, or null for the built-in list.</summary>
+    public IReadOnlyList<Multiaddr>? PublicBootstrap { get; init; }
+
+    /// <summary>Whether every listen address is a loopback address. Such a peer sends nothing off the machine by itself.</summary>
+    public bool IsLoopbackOnly => Listen.All(PublicAddress.IsLoopback);
+
+    /// <summary>Whether this peer uses the public DHT, multicast DNS, automatic relays and port mapping.</summary>
+    public bool JoinsNetwork => Network != NetworkMode.Off && !IsLoopbackOnly;
 
     /// <summary>The parts of the protocol that this peer serves.</summary>
     public PeerProfile Profile { get; init; } = PeerProfile.Full;

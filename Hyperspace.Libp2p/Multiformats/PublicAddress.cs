@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Hyperspace.Libp2p.Multiformats;
 
 /// <summary>Distinguishes public internet addresses from special-purpose addresses (IANA special-purpose address registries).</summary>
-internal static class PublicAddress
+public static class PublicAddress
 {
     private static readonly IPNetwork[] SpecialPurposeNetworks =
     [
@@ -26,6 +26,12 @@ internal static class PublicAddress
     // All global IPv6 addresses allocated so far are in 2000::/3.
     private static readonly IPNetwork Global6 = IPNetwork.Parse("2000::/3");
     private static readonly IPNetwork Documentation6 = IPNetwork.Parse("2001:db8::/32");
+
+    /// <summary>Returns whether a multiaddr starts with a publicly routable IP address. For a relayed address, this is the relay's address.</summary>
+    public static bool IsPublic(Multiaddr address) => IpGroup.GetIpAddress(address) is { } ip && IsPublic(ip);
+
+    /// <summary>Returns whether a multiaddr starts with a loopback IP address.</summary>
+    public static bool IsLoopback(Multiaddr address) => IpGroup.GetIpAddress(address) is { } ip && IPAddress.IsLoopback(ip);
 
     /// <summary>Returns whether the address is publicly routable.</summary>
     public static bool IsPublic(IPAddress ip) =>

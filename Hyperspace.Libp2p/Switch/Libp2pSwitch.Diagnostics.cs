@@ -9,6 +9,9 @@ public sealed partial class Libp2pSwitch
     // Some implementations use nanoseconds as the record sequence number, and some use a counter.
     private const ulong MaxUnixMilliseconds = 253_402_300_799_999;
 
+    /// <summary>The latest result of each step in joining the network and becoming reachable.</summary>
+    public ConnectivityReport Connectivity { get; } = new();
+
     /// <summary>
     /// Returns the latest dial failure for an address (with or without <c>/p2p</c>). Returns null if the latest dial succeeded or the failure is no longer
     /// cached.

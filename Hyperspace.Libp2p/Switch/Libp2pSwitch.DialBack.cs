@@ -23,5 +23,5 @@ public sealed partial class Libp2pSwitch
     /// Announces the addresses that AutoNAT dial-backs have confirmed as reachable. These addresses replace the previously confirmed ones, and are announced in
     /// addition to the configured addresses.
     /// </summary>
-    internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce(_options.AnnounceAddresses.Concat(addresses));
+    internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce("autonat", _options.AnnounceAddresses.Concat(addresses));
 }

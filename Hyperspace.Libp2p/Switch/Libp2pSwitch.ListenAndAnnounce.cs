@@ -12,7 +12,10 @@ public sealed partial class Libp2pSwitch
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly List<ITransportListener> _listeners = [];
-    private Multiaddr[] _announced;
+    private readonly OrderedDictionary<string, Multiaddr[]> _announced = [];
+
+    /// <summary>Raised when <see cref="ListenAddresses"/> may have changed. Handlers must not block.</summary>
+    public event Action? ListenAddressesChanged;
 
     /// <inheritdoc/>
     public IReadOnlyList<Multiaddr> ListenAddresses
@@ -21,7 +24,7 @@ public sealed partial class Libp2pSwitch
         {
             lock (_gate)
             {
-                return [.. _listeners.SelectMany(l => l.Addresses).Concat(_announced).Distinct()];
+                return [.. _listeners.SelectMany(l => l.Addresses).Concat(_options.AnnounceAddresses).Concat(_announced.Values.SelectMany(a => a)).Distinct()];
             }
         }
     }
@@ -64,25 +67,29 @@ public sealed partial class Libp2pSwitch
         return listener;
     }
 
-    /// <summary>Replaces the addresses that are announced in addition to the listen addresses. Notifies connected peers if the addresses changed.</summary>
-    internal void Announce(IEnumerable<Multiaddr> addresses)
+    /// <summary>Replaces the additional addresses from one source, such as port mapping. Notifies connected peers if the addresses changed.</summary>
+    internal void Announce(string source, IEnumerable<Multiaddr> addresses)
     {
         Multiaddr[] next = [.. addresses.Select(a => a.WithoutPeer()).Distinct()];
         lock (_gate)
         {
-            if (next.SequenceEqual(_announced))
+            if (next.SequenceEqual(_announced.GetValueOrDefault(source, [])))
             {
                 return;
             }
 
-            _announced = next;
+            _announced[source] = next;
         }
 
-        PushIdentify();
+        NotifyAddressesChanged();
     }
 
     /// <summary>Notifies connected peers that a listener's addresses changed.</summary>
-    internal void NotifyAddressesChanged() => PushIdentify();
+    internal void NotifyAddressesChanged()
+    {
+        PushIdentify();
+        ListenAddressesChanged?.Invoke();
+    }
 
     private Task<ITransportListener> OpenListenerAsync(Multiaddr address, CancellationToken cancellationToken) =>
         Array.Find(_transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
@@ -100,7 +107,7 @@ public sealed partial class Libp2pSwitch
             _tasks.Run(() => AcceptAsync(listener));
         }
 
-        PushIdentify();
+        NotifyAddressesChanged();
         if (_disposed != 0)
         {
             // Shutdown started concurrently and may have missed these listeners.
@@ -148,7 +155,7 @@ public sealed partial class Libp2pSwitch
                 _listeners.Remove(listener);
             }
 
-            PushIdentify();
+            NotifyAddressesChanged();
         }
     }
 

@@ -7,6 +7,9 @@ public sealed partial class Libp2pSwitch
     private static readonly TimeSpan NetworkChangeDebounceDelay = TimeSpan.FromMilliseconds(250);
     private int _networkChangePending;
 
+    /// <summary>Raised when this machine may have moved to another network. Services should discard their backoff and retry. Handlers must not block.</summary>
+    public event Action? NetworkChanged;
+
     /// <summary>
     /// Handles a change of the local IP addresses. Probes all connections, redials peers whose connections are dead, and pushes the new addresses to connected
     /// peers.
@@ -19,7 +22,8 @@ public sealed partial class Libp2pSwitch
             StartLivenessCheck(peer);
         }
 
-        PushIdentify();
+        NotifyAddressesChanged();
+        NetworkChanged?.Invoke();
     }
 
     private void OnAddressChanged(object? sender, EventArgs e)

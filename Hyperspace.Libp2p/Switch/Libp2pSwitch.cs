@@ -72,7 +72,6 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             OnIdentifyReceived,
             _logger
         );
-        _announced = [.. options.AnnounceAddresses];
         _trimming = options.TimeProvider.CreateTimer(_ => Trim(), null, options.TrimInterval, options.TrimInterval);
         Handle(IdentifyService.Protocol, _identify.ServeAsync, SwitchLimits.MaxIdentifyStreams, runOnLimited: true);
         Handle(IdentifyService.PushProtocol, _identify.ServePushAsync, SwitchLimits.MaxIdentifyStreams, runOnLimited: true);

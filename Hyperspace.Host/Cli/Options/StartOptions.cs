@@ -45,6 +45,18 @@ internal sealed class StartOptions
         Description = "The multiaddr of a bootstrap peer, including /p2p/…. Can be repeated (default: none). [env: HYPERSPACE_BOOTSTRAP, comma-separated]",
     };
 
+    private readonly Option<string?> _network = new("--network")
+    {
+        Description = "Whether to join the public network: 'public', 'circles' or 'off' (default: off). [env: HYPERSPACE_NETWORK]",
+    };
+
+    private readonly Option<string[]> _publicBootstrap = new("--public-bootstrap")
+    {
+        Description =
+            "The multiaddr of a bootstrap node of the public DHT. Can be repeated (default: a built-in list). "
+            + "[env: HYPERSPACE_PUBLIC_BOOTSTRAP, comma-separated]",
+    };
+
     private readonly Option<string?> _profile = new("--profile")
     {
         Description =
@@ -140,7 +152,9 @@ internal sealed class StartOptions
             _name,
             _share,
             _listen,
+            _network,
             _bootstrap,
+            _publicBootstrap,
             _profile,
             _relay,
             _mdns,
@@ -188,6 +202,8 @@ internal sealed class StartOptions
             Remote = ParseEndpoint(Settings.Resolve(parsed, _akka, "AKKA_LISTEN", "")),
             Listen = ParseAddresses(Settings.Resolve(parsed, _listen, "LISTEN", DefaultListen)),
             Bootstrap = ParseAddresses(Settings.Resolve(parsed, _bootstrap, "BOOTSTRAP", "")),
+            Network = ParseNetwork(Settings.Resolve(parsed, _network, "NETWORK", "off")),
+            PublicBootstrap = ParseAddresses(Settings.Resolve(parsed, _publicBootstrap, "PUBLIC_BOOTSTRAP", "")) is { Count: > 0 } nodes ? nodes : null,
             Profile = ParseProfile(Settings.Resolve(parsed, _profile, "PROFILE", "full")),
             Relays = ParseAddressesWithPeerIds(Settings.Resolve(parsed, _relay, "RELAY", "")),
             RelayService = _relayLimits.Read(parsed),
@@ -243,6 +259,15 @@ internal sealed class StartOptions
             "light" => PeerProfile.Light,
             "relay" => PeerProfile.Relay,
             _ => throw CommandException.Usage($"{setting.Source}: invalid profile '{setting.Text}'. Specify full, light or relay."),
+        };
+
+    private static NetworkMode ParseNetwork((string Text, string Source) setting) =>
+        setting.Text.ToLowerInvariant() switch
+        {
+            "public" => NetworkMode.Public,
+            "circles" => NetworkMode.Circles,
+            "off" => NetworkMode.Off,
+            _ => throw CommandException.Usage($"{setting.Source}: invalid value '{setting.Text}'. Specify public, circles or off."),
         };
 
     private static ShareMode ParseShare((string Text, string Source) setting) =>
