@@ -113,13 +113,14 @@ public sealed record ReputationRate(
 /// <param name="AgentVersion">The program name and version reported to other peers.</param>
 /// <param name="Profile">The peer's profile: "full", "light" or "relay".</param>
 /// <param name="UptimeSeconds">The time since the peer started, in seconds.</param>
-/// <param name="ConnectedPeers">The number of connected peers.</param>
+/// <param name="ConnectedPeers">The number of connected Hyperspace peers. Nodes of the public DHT are not counted.</param>
 /// <param name="Topics">The gossip topics that the peer subscribes to.</param>
 /// <param name="DhtPeers">The number of peers in the DHT routing table.</param>
 /// <param name="Gossip">The gossip counters since the peer started.</param>
 /// <param name="MemoryBytes">The memory usage of the process, in bytes.</param>
 /// <param name="ProcessId">The operating system's process ID.</param>
 /// <param name="Underway">The long-running operations in progress, such as the initial indexing of documents.</param>
+/// <param name="Network">The network mode, reachability and connectivity steps.</param>
 public sealed record PeerInfo(
     string PeerId,
     string DisplayName,
@@ -136,8 +137,29 @@ public sealed record PeerInfo(
     GossipCounters Gossip,
     long MemoryBytes,
     int ProcessId,
-    IReadOnlyList<LongWork> Underway
+    IReadOnlyList<LongWork> Underway,
+    NetworkStatus Network
 );
+
+/// <summary>The way in which a peer joins the network and is reached.</summary>
+/// <param name="Mode">The network mode: "public", "circles" or "off".</param>
+/// <param name="LoopbackOnly">Whether the peer listens only on loopback addresses. Such a peer does not join the public network in any mode.</param>
+/// <param name="Reachability">Whether other peers can dial this peer: "public", "private" behind a NAT or firewall, or "unknown" until it is tested.</param>
+/// <param name="Relays">The peer IDs of the relays at which this peer has a reservation.</param>
+/// <param name="Steps">The latest result of each connectivity step. A step that is disabled or has not finished is omitted.</param>
+public sealed record NetworkStatus(
+    [AllowedValues("public", "circles", "off")] string Mode,
+    bool LoopbackOnly,
+    [AllowedValues("public", "private", "unknown")] string Reachability,
+    IReadOnlyList<string> Relays,
+    IReadOnlyList<NetworkStep> Steps
+);
+
+/// <summary>The latest result of a step in joining the network or becoming reachable.</summary>
+/// <param name="Step">The step: "dns", "bootstrap", "rendezvous", "mdns", "externalAddress", "natType", "portMapping", "reservation" or "holePunch".</param>
+/// <param name="Ok">Whether the step succeeded. A failed step is not always a problem. Call node.diagnose for the failures that matter.</param>
+/// <param name="Detail">The result, or the cause of the failure.</param>
+public sealed record NetworkStep(string Step, bool Ok, string Detail);
 
 /// <summary>The progress of a long-running operation.</summary>
 /// <param name="What">A description of the operation.</param>
@@ -191,6 +213,9 @@ public sealed record Finding(string Part, string Severity, string Problem, strin
 /// <param name="AgentVersion">The peer's program name and version.</param>
 /// <param name="DisplayName">The peer's display name, or null if the peer is in none of this peer's circles.</param>
 /// <param name="Relation">The peer's relation to this peer.</param>
+/// <param name="Path">The route to the peer: "direct" over the internet, "lan" within this machine or a private network, or "relayed".</param>
+/// <param name="Relay">The peer ID of the relay, or null if the path is not relayed.</param>
+/// <param name="Limited">Whether the relay limits the data and duration of the connection.</param>
 public sealed record ConnectedPeer(
     string PeerId,
     IReadOnlyList<string> Addresses,
@@ -198,7 +223,10 @@ public sealed record ConnectedPeer(
     IReadOnlyList<string> Protocols,
     string? AgentVersion,
     string? DisplayName,
-    [AllowedValues("member", "trusted", "stranger", "blocked")] string Relation
+    [AllowedValues("member", "trusted", "stranger", "blocked")] string Relation,
+    [AllowedValues("direct", "lan", "relayed")] string Path,
+    string? Relay,
+    bool Limited
 );
 
 /// <summary>The name under which a peer is shown.</summary>
@@ -215,7 +243,19 @@ public sealed record PeerName(string PeerId, string Name, bool IsSelf);
 /// <param name="Reputation">The peer's reputation as a provider, from 0 to 1. An unknown peer has a reputation of 0.5.</param>
 /// <param name="Distrusted">Whether the peer was caught publishing false outcomes. All records from a distrusted peer are ignored.</param>
 /// <param name="AgentVersion">The peer's program name and version.</param>
-public sealed record Neighbour(string PeerId, double? LatencyMs, double Reputation, bool Distrusted, string? AgentVersion);
+/// <param name="Path">The route to the peer: "direct" over the internet, "lan" within this machine or a private network, or "relayed".</param>
+/// <param name="Relay">The peer ID of the relay, or null if the path is not relayed.</param>
+/// <param name="Limited">Whether the relay limits the data and duration of the connection.</param>
+public sealed record Neighbour(
+    string PeerId,
+    double? LatencyMs,
+    double Reputation,
+    bool Distrusted,
+    string? AgentVersion,
+    [AllowedValues("direct", "lan", "relayed")] string Path,
+    string? Relay,
+    bool Limited
+);
 
 /// <summary>A batch of events that occurred on this peer.</summary>
 /// <param name="Events">The latest events, in chronological order.</param>

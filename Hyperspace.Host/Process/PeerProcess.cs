@@ -307,6 +307,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
         PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options).AddPeerHealth(options));
         builder.Services.AddSingleton<PeerActors>(s => new PeerActors(s.GetRequiredService<IReadOnlyActorRegistry>()));
+        builder.Services.AddSingleton<NetworkMonitor>();
         builder.Services.AddSingleton<PeerDiagnosis>();
         builder.Services.AddSingleton<NodeMethods>();
         builder.Services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));

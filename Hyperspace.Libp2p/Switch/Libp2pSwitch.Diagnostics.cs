@@ -1,5 +1,6 @@
 using Hyperspace.Libp2p.Identify;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Libp2p.Switch;
 
@@ -11,6 +12,10 @@ public sealed partial class Libp2pSwitch
 
     /// <summary>The latest result of each step in joining the network and becoming reachable.</summary>
     public ConnectivityReport Connectivity { get; } = new();
+
+    /// <summary>Returns the path of the connection that new streams to a peer use, or null if there is no connection.</summary>
+    public ConnectionPath? GetPath(PeerId peer) =>
+        _connections.SelectBest(peer, allowLimited: true) is { } best ? ConnectionPath.Classify(best.RemoteAddress, best.Limited, LocalAddresses.All) : null;
 
     /// <summary>
     /// Returns the latest dial failure for an address (with or without <c>/p2p</c>). Returns null if the latest dial succeeded or the failure is no longer

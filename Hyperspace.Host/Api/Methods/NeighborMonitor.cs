@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts.Reputation;
+using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Ping;
@@ -12,7 +13,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// Provides a summary of the connected peers for clients that poll frequently. Each request pings only a limited number of peers in the background, so network
 /// traffic does not grow with the number of peers. The peers with the oldest latency measurements are pinged first.
 /// </summary>
-internal sealed class NeighborMonitor(ISwitch network, PingService ping, PeerActors actors, TimeProvider time)
+internal sealed class NeighborMonitor(ISwitch network, NetworkMonitor monitor, PingService ping, PeerActors actors, TimeProvider time)
 {
     /// <summary>The maximum number of pings that one request starts.</summary>
     private const int MaxPingsPerRequest = 32;
@@ -22,10 +23,11 @@ internal sealed class NeighborMonitor(ISwitch network, PingService ping, PeerAct
     private readonly ConcurrentDictionary<PeerId, LatencySample> _latencies = new();
     private int _pinging;
 
-    /// <summary>Lists the currently connected peers with their latency and reputation.</summary>
+    /// <summary>Lists the currently connected peers with their path, latency and reputation.</summary>
     public async Task<IReadOnlyList<Dto.Neighbour>> ListAsync(CancellationToken cancellationToken)
     {
-        var peers = network.ConnectedPeers;
+        var paths = monitor.GetPaths();
+        var peers = ApiResults.MapAll(paths, p => p.Peer);
         RefreshLatencies(peers);
         var reputations = await actors.AskAsync<ActorKeys.Reputation, PeerReputations>(
             new ReputationCommands.GetReputations([.. peers.Select(p => p.ToString())]),
@@ -33,13 +35,16 @@ internal sealed class NeighborMonitor(ISwitch network, PingService ping, PeerAct
         );
         return
         [
-            .. peers.Zip(reputations.Reputations, (peer, reputation) =>
+            .. paths.Zip(reputations.Reputations, (p, reputation) =>
                 new Dto.Neighbour(
                     reputation.PeerId,
-                    _latencies.GetValueOrDefault(peer)?.Latency is { } latency ? ApiResults.ToMilliseconds(latency) : null,
+                    _latencies.GetValueOrDefault(p.Peer)?.Latency is { } latency ? ApiResults.ToMilliseconds(latency) : null,
                     ApiResults.RoundScore(reputation.Reputation),
                     reputation.IsDistrusted,
-                    network.Find(peer)?.AgentVersion
+                    network.Find(p.Peer)?.AgentVersion,
+                    ApiResults.FormatEnum(p.Path.Kind),
+                    p.Path.Relay?.ToString(),
+                    p.Path.IsLimited
                 )
             ),
         ];

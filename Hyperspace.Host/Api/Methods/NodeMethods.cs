@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
@@ -11,6 +12,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.PubSub;
+using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Hosting;
 using Dto = Hyperspace.Client.Api;
 
@@ -22,6 +24,7 @@ internal sealed class NodeMethods(
     PeerIdentity identity,
     IPeerDirectory directory,
     ISwitch network,
+    NetworkMonitor monitor,
     IPubSub pubSub,
     IContentRouting routing,
     PingService ping,
@@ -35,7 +38,7 @@ internal sealed class NodeMethods(
 {
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
-    private readonly NeighborMonitor _neighbours = new(network, ping, actors, time);
+    private readonly NeighborMonitor _neighbours = new(network, monitor, ping, actors, time);
 
     public IEnumerable<ApiMethod> All() =>
         [
@@ -45,7 +48,7 @@ internal sealed class NodeMethods(
             ApiMethod.Create((Dto.NodeDiagnose _, CancellationToken ct) => diagnosis.DiagnoseAsync(ct)),
             ApiMethod.Create(
                 async (Dto.NodePeers _, CancellationToken ct) =>
-                    (IReadOnlyList<Dto.ConnectedPeer>)await Task.WhenAll(network.ConnectedPeers.Select(peer => DescribeAsync(peer, ct)))
+                    (IReadOnlyList<Dto.ConnectedPeer>)await Task.WhenAll(monitor.GetPaths().Select(p => DescribeAsync(p.Peer, p.Path, ct)))
             ),
             ApiMethod.Create((Dto.NodeNames _, CancellationToken _) => Task.FromResult(GetNames())),
             ApiMethod.Create((Dto.NodeNeighbours _, CancellationToken ct) => _neighbours.ListAsync(ct)),
@@ -83,9 +86,19 @@ internal sealed class NodeMethods(
             new Dto.GossipCounters(counters.Published, counters.Delivered, counters.Duplicates, counters.Rejected, counters.BytesIn, counters.BytesOut),
             Environment.WorkingSet,
             Environment.ProcessId,
-            LongRunningWork.List(system)
+            LongRunningWork.List(system),
+            ToStatus(monitor.GetSnapshot())
         );
     }
+
+    private static Dto.NetworkStatus ToStatus(NetworkSnapshot state) =>
+        new(
+            ApiResults.FormatEnum(state.Options.Network),
+            state.Options.IsLoopbackOnly,
+            ApiResults.FormatEnum(state.Reachability),
+            ApiResults.MapAll(state.Relays, relay => relay.ToString()),
+            ApiResults.MapAll(state.Steps, s => new Dto.NetworkStep(JsonNamingPolicy.CamelCase.ConvertName(s.Step.ToString()), s.Succeeded, s.Detail))
+        );
 
     // Members choose their own names, so a name that is not unique must not stand for a peer on its own.
     private IReadOnlyList<Dto.PeerName> GetNames()
@@ -102,7 +115,7 @@ internal sealed class NodeMethods(
         ];
     }
 
-    private async Task<Dto.ConnectedPeer> DescribeAsync(PeerId peer, CancellationToken cancellationToken)
+    private async Task<Dto.ConnectedPeer> DescribeAsync(PeerId peer, ConnectionPath path, CancellationToken cancellationToken)
     {
         var record = network.Find(peer);
         return new Dto.ConnectedPeer(
@@ -112,7 +125,10 @@ internal sealed class NodeMethods(
             [.. record?.Protocols ?? []],
             record?.AgentVersion,
             directory.GetDisplayName(peer.ToString()),
-            ApiResults.FormatEnum(directory.GetRelation(peer.ToString()))
+            ApiResults.FormatEnum(directory.GetRelation(peer.ToString())),
+            ApiResults.FormatEnum(path.Kind),
+            path.Relay?.ToString(),
+            path.IsLimited
         );
     }
 
