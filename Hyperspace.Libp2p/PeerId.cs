@@ -9,8 +9,8 @@ using SimpleBase;
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// A libp2p peer id: the identity multihash (<c>00 24</c>) of an Ed25519 public key, formatted as <c>12D3KooW…</c> (libp2p/specs peer-ids). The CIDv1 form
-/// (<c>bafz…</c>) can also be parsed.
+/// A libp2p peer id (libp2p/specs peer-ids): the identity multihash (<c>00 24</c>) of an Ed25519 public key, formatted as <c>12D3KooW…</c>, or the SHA-256
+/// multihash (<c>12 20</c>) of an RSA public key, formatted as <c>Qm…</c>. The CIDv1 form (<c>bafz…</c>) can also be parsed.
 /// </summary>
 public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 {
@@ -29,11 +29,11 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 
     private PeerId(byte[] bytes, PublicKey? key = null) => (_bytes, _key) = (bytes, key);
 
-    /// <summary>The multihash bytes (38 for Ed25519).</summary>
+    /// <summary>The multihash bytes (38 for Ed25519, 34 for RSA).</summary>
     public ReadOnlyMemory<byte> Bytes => _bytes;
 
-    /// <summary>The public key embedded in the id.</summary>
-    public PublicKey PublicKey => _key ??= PublicKey.FromProtobuf(_bytes.AsSpan(2));
+    /// <summary>The public key embedded in the id, or null for a <c>Qm…</c> id, which is only a hash of its key.</summary>
+    public PublicKey? PublicKey => IsHashed(_bytes) ? null : _key ??= PublicKey.FromProtobuf(_bytes.AsSpan(2));
 
     /// <summary>The peer's position in the Kademlia key space: the SHA-256 of its multihash.</summary>
     internal DhtKey DhtPoint => (_point ??= new StrongBox<DhtKey>(DhtKey.From(_bytes))).Value;
@@ -42,20 +42,25 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     public static PeerId FromPublicKey(PublicKey key) => new([0x00, EncodedKeyLength, .. key.ToProtobuf()], key);
 
     /// <summary>Creates a peer id from its multihash bytes.</summary>
-    /// <exception cref="FormatException">The bytes are not the identity multihash of an Ed25519 key.</exception>
+    /// <exception cref="FormatException">The bytes are neither the identity multihash of an Ed25519 key nor a SHA-256 multihash.</exception>
     public static PeerId FromBytes(ReadOnlySpan<byte> multihash)
     {
+        if (IsHashed(multihash))
+        {
+            return new PeerId(multihash.ToArray());
+        }
+
         if (multihash.Length != EncodedKeyLength + 2 || multihash[0] != 0 || multihash[1] != EncodedKeyLength)
         {
-            throw new FormatException("Unsupported peer id: expected the identity multihash of an Ed25519 key (38 bytes).");
+            throw new FormatException("Unsupported peer id: expected the identity multihash of an Ed25519 key (38 bytes) or a SHA-256 multihash (34 bytes).");
         }
 
         PublicKey.ThrowIfInvalid(multihash[2..]);
         return new PeerId(multihash.ToArray());
     }
 
-    /// <summary>Parses a peer id in the form <c>12D3KooW…</c> (base58btc multihash) or <c>bafz…</c> (CIDv1, libp2p-key, base32).</summary>
-    /// <exception cref="FormatException">The string is in neither form, or is not an Ed25519 peer id.</exception>
+    /// <summary>Parses a peer id in the form <c>12D3KooW…</c> or <c>Qm…</c> (base58btc multihash) or <c>bafz…</c> (CIDv1, libp2p-key, base32).</summary>
+    /// <exception cref="FormatException">The string is in none of these forms, or the key type is not supported.</exception>
     public static PeerId Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -132,4 +137,12 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 
     /// <summary>Returns whether two peer ids have different bytes.</summary>
     public static bool operator !=(PeerId? a, PeerId? b) => !Equals(a, b);
+
+    /// <summary>Returns the id of a protobuf-encoded public key that is too long to be embedded.</summary>
+    internal static PeerId FromHashedKey(ReadOnlySpan<byte> key) => new([0x12, SHA256.HashSizeInBytes, .. SHA256.HashData(key)]);
+
+    /// <summary>Returns whether this is the id of a protobuf-encoded public key.</summary>
+    internal bool MatchesKey(ReadOnlySpan<byte> key) => _bytes.AsSpan(2).SequenceEqual(IsHashed(_bytes) ? SHA256.HashData(key) : key);
+
+    private static bool IsHashed(ReadOnlySpan<byte> multihash) => multihash is [0x12, SHA256.HashSizeInBytes, .. { Length: SHA256.HashSizeInBytes }];
 }

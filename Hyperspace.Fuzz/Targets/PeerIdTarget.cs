@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Fuzz.Engine;
 using Hyperspace.Libp2p;
@@ -45,6 +46,7 @@ internal static class PeerIdTarget
                 Check(parsed);
                 break;
             case 2:
+                Invariant.Assert(IdentityKey.Verify(reader.Rest, [], new byte[256]) is null, "A signature of zeros was accepted.");
                 var key = PublicKey.FromProtobuf(reader.Rest);
                 Invariant.Assert(key.ToProtobuf().AsSpan().SequenceEqual(reader.Rest), "The key's bytes do not match the input.");
                 Check(key.PeerId);
@@ -61,7 +63,7 @@ internal static class PeerIdTarget
     private static void Check(PeerId id)
     {
         Invariant.Assert(PeerId.Parse(id.ToString()) == id, "The text form parses to a different peer ID.");
-        Invariant.Assert(PeerId.FromPublicKey(id.PublicKey) == id, "The public key in the peer ID produces a different peer ID.");
+        Invariant.Assert(id.PublicKey is not { } key || PeerId.FromPublicKey(key) == id, "The public key in the peer ID produces a different peer ID.");
     }
 
     private static IEnumerable<byte[]> Seeds()
@@ -72,6 +74,9 @@ internal static class PeerIdTarget
         yield return [1, .. Encoding.ASCII.GetBytes(id.ToString())];
         yield return [1, .. Encoding.ASCII.GetBytes("b" + SimpleBase.Base32.Rfc4648.Encode(cid).ToLowerInvariant())];
         yield return [2, .. Keys.PublicKey.ToProtobuf()];
+        yield return [0, 0x12, 0x20, .. new byte[32]];
+        using var rsa = RSA.Create(new RSAParameters { Modulus = [.. Enumerable.Repeat((byte)0xc1, 256)], Exponent = [1, 0, 1] });
+        yield return [2, 0x08, 0x00, 0x12, 0xa6, 0x02, .. rsa.ExportSubjectPublicKeyInfo()];
         yield return [3, .. Keys.PublicKey.Raw.Span, .. Keys.Sign([])];
     }
 }

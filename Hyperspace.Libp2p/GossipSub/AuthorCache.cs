@@ -32,7 +32,7 @@ internal sealed class AuthorCache
         try
         {
             var peer = PeerId.FromBytes(from);
-            return new Author(peer, peer.PublicKey);
+            return peer.PublicKey is { } key ? new Author(peer, key) : null;
         }
         catch (FormatException)
         {

@@ -67,7 +67,7 @@ internal sealed record IdentifyMessage(
             throw new IdentifyException($"Invalid Identify message: {e.Message}", e);
         }
 
-        if (message.HasPublicKey && !message.PublicKey.Span.SequenceEqual(sender.PublicKey.ToProtobuf()))
+        if (message.HasPublicKey && !sender.MatchesKey(message.PublicKey.Span))
         {
             throw new IdentifyException("Invalid Identify message: the public key does not match the sender's peer id.");
         }

@@ -4,7 +4,7 @@ namespace Hyperspace.Libp2p.Keys;
 
 /// <summary>
 /// An Ed25519 public key with libp2p's deterministic protobuf encoding, <c>{Type=1, Data=2}</c> (libp2p/specs peer-ids). RSA, ECDSA and secp256k1 keys are
-/// rejected because no Hyperspace peer uses them.
+/// rejected because no Hyperspace peer uses them. The switch still connects to nodes with RSA identities.
 /// </summary>
 public sealed class PublicKey : IEquatable<PublicKey>
 {

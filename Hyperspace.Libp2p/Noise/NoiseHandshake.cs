@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Noise.Wire;
 using NSec.Cryptography;
-using PublicKey = Hyperspace.Libp2p.Keys.PublicKey;
 
 namespace Hyperspace.Libp2p.Noise;
 
@@ -97,23 +96,18 @@ internal sealed class NoiseHandshake : IDisposable
     private void Verify(byte[] bytes, byte[] remoteStatic)
     {
         NoiseHandshakePayload payload;
-        PublicKey key;
+        PeerId? signer;
         try
         {
             payload = NoiseHandshakePayload.Parser.ParseFrom(bytes);
-            key = PublicKey.FromProtobuf(payload.IdentityKey.Span);
+            signer = IdentityKey.Verify(payload.IdentityKey.Span, [.. SignatureDomain, .. remoteStatic], payload.IdentitySig.Span);
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException)
         {
             throw new NoiseException($"Invalid Noise handshake payload: {e.Message}", e);
         }
 
-        if (!key.Verify([.. SignatureDomain, .. remoteStatic], payload.IdentitySig.Span))
-        {
-            throw new NoiseException("Noise handshake failed: the remote peer's signature of its static key is invalid.");
-        }
-
-        _remote = key.PeerId;
+        _remote = signer ?? throw new NoiseException("Noise handshake failed: the remote peer's signature of its static key is invalid.");
         if (_expected is not null && _expected != _remote)
         {
             throw new NoiseException($"Peer id mismatch: expected {_expected}, but the remote peer is {_remote}.") { ActualPeer = _remote };

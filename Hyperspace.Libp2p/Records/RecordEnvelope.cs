@@ -34,28 +34,21 @@ internal sealed class RecordEnvelope(string domain, ReadOnlyMemory<byte> payload
     /// </summary>
     public bool TryOpen(ReadOnlySpan<byte> bytes, PeerId signer, [NotNullWhen(true)] out ByteString? payload)
     {
-        payload = null;
-        Envelope envelope;
         try
         {
-            envelope = Envelope.Parser.ParseFrom(bytes);
+            var envelope = Envelope.Parser.ParseFrom(bytes);
+            var isValid =
+                signer.MatchesKey(envelope.PublicKey.Span)
+                && envelope.PayloadType.Span.SequenceEqual(payloadType.Span)
+                && IdentityKey.Verify(envelope.PublicKey.Span, GetSignedBytes(envelope.Payload.Span), envelope.Signature.Span) == signer;
+            payload = isValid ? envelope.Payload : null;
         }
-        catch (InvalidProtocolBufferException)
+        catch (Exception e) when (e is InvalidProtocolBufferException or FormatException)
         {
-            return false;
+            payload = null;
         }
 
-        if (
-            !envelope.PublicKey.Span.SequenceEqual(signer.PublicKey.ToProtobuf())
-            || !envelope.PayloadType.Span.SequenceEqual(payloadType.Span)
-            || !signer.PublicKey.Verify(GetSignedBytes(envelope.Payload.Span), envelope.Signature.Span)
-        )
-        {
-            return false;
-        }
-
-        payload = envelope.Payload;
-        return true;
+        return payload is not null;
     }
 
     /// <summary>Returns the bytes to sign: the domain, payload type and payload, each length-prefixed.</summary>

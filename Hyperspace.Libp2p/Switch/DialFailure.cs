@@ -41,6 +41,7 @@ public sealed record DialFailure(DialFailureKind Kind, string Reason, DateTimeOf
             failure switch
             {
                 DialTimeoutException => DialFailureKind.TimedOut,
+                HostNotFoundException => DialFailureKind.HostNotFound,
                 NoiseException { ActualPeer: not null } => DialFailureKind.PeerIdMismatch,
                 ProtocolViolationException or EndOfStreamException => DialFailureKind.NotLibp2p,
                 { InnerException: SocketException socket } => Classify(socket.SocketErrorCode),

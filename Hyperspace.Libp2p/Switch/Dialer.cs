@@ -87,6 +87,22 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         }
     }
 
+    /// <summary>Dials addresses that each end with a peer id, ignoring any backoff, and returns the first successful connection.</summary>
+    /// <exception cref="IOException">No dial succeeded.</exception>
+    public Task<UpgradedConnection> DialFirstAsync(IEnumerable<Multiaddr> addresses) =>
+        StaggeredRace.RunAsync(
+            [
+                .. DialOrder
+                    .Sort(addresses)
+                    .Take(options.MaxAddressesPerDial)
+                    .Select(a => (Func<CancellationToken, Task<UpgradedConnection>>)(token => DialAsync(a.WithoutPeer(), a.PeerId, token))),
+            ],
+            options.DialStagger,
+            options.TimeProvider,
+            Discard,
+            stopped
+        );
+
     /// <summary>Closes a connection that is not needed.</summary>
     public static void Discard(UpgradedConnection upgraded)
     {

@@ -68,7 +68,9 @@ public sealed partial class Libp2pSwitch
     }
 
     private async Task<PeerConnection> ConnectAsync(Multiaddr address, PeerId? expected) =>
-        AddDialedConnection(await _dialer.DialAsync(address, expected, _stopped).ConfigureAwait(false));
+        DnsAddr.Is(address)
+            ? await ConnectDnsAddrAsync(address, expected).ConfigureAwait(false)
+            : AddDialedConnection(await _dialer.DialAsync(address, expected, _stopped).ConfigureAwait(false));
 
     private PeerConnection AddDialedConnection(UpgradedConnection dialed)
     {

@@ -16,6 +16,7 @@ public sealed partial class Libp2pSwitch
     /// </summary>
     internal void OnNetworkChanged()
     {
+        _dns = null;
         _dialer.Backoff.Clear();
         foreach (var peer in _connections.All.Select(c => c.RemotePeer).Distinct())
         {

@@ -59,6 +59,15 @@ public static class SwitchLimits
     /// <summary>The maximum number of addresses tried when dialing a peer, so that an attacker cannot trigger many dials by reporting many addresses.</summary>
     public const int MaxAddressesPerDial = 8;
 
+    /// <summary>The maximum number of levels of nested <c>/dnsaddr</c> names that are resolved. The IPFS bootstrap list has two.</summary>
+    public const int MaxDnsAddrDepth = 4;
+
+    /// <summary>The maximum number of DNS queries for one <c>/dnsaddr</c> address, including its nested names.</summary>
+    public const int MaxDnsAddrLookups = 32;
+
+    /// <summary>The maximum number of dialable addresses returned for one <c>/dnsaddr</c> address.</summary>
+    public const int MaxDnsAddrAddresses = 128;
+
     /// <summary>The maximum number of addresses whose latest dial failure is stored for diagnostics. The oldest failure is evicted first.</summary>
     public const int MaxDialFailures = 256;
 

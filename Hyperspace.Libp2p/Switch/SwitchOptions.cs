@@ -34,6 +34,9 @@ public sealed record SwitchOptions
     /// </summary>
     public IReadOnlySet<string> OptimisticProtocols { get; init; } = new HashSet<string>();
 
+    /// <summary>The TXT lookup for <c>/dnsaddr</c> addresses, or null to query this machine's DNS servers.</summary>
+    public TxtLookup? LookUpTxt { get; init; }
+
     /// <summary>The time provider.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 

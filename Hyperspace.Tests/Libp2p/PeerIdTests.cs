@@ -21,13 +21,13 @@ public class PeerIdTests
             && read.GetHashCode() == id.GetHashCode()
             && read.ToString() == id.ToString()
             && cid.ToString() == id.ToString()
-            && read.PublicKey.Equals(keys.PublicKey)
-            && read.PublicKey.PeerId == id
+            && keys.PublicKey.Equals(read.PublicKey)
+            && read.PublicKey?.PeerId == id
             && read.CompareTo(id) == 0;
     }
 
     [Property(MaxTest = 200)]
-    public bool Only_38_bytes_that_contain_an_Ed25519_key_are_a_valid_peer_id(byte position, byte value)
+    public bool Ed25519_peer_id_with_another_prefix_or_length_is_invalid(byte position, byte value)
     {
         using var keys = KeyPair.FromSeed(new byte[32]);
         var bytes = keys.PeerId.Bytes.ToArray();
@@ -41,7 +41,7 @@ public class PeerIdTests
     [Theory]
     [InlineData("")]
     [InlineData("12D3KooW")]
-    [InlineData("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N")]
+    [InlineData("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5")]
     [InlineData("12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ0")]
     [InlineData("bafzaajaiaejcal72gwuz2or47oyxxn6b3rkwdmmkrxgkjxzy3rqt5kczyn7lcm3")]
     public void Invalid_text_fails_to_parse(string text)
