@@ -1,14 +1,12 @@
-import { kuboAtHome } from '../lib/scenarios.mjs';
-import { happensWithin } from '../lib/system.mjs';
+import { punchBetweenKubos, tradeBetweenHomes } from '../lib/scenarios.mjs';
 
-export const summary = 'Two kubo nodes in two homes punch over TCP, without Hyperspace.';
+export const summary = 'In the same lab, Hyperspace punches no less often than two kubo nodes do over TCP.';
 export const programs = ['ipfs'];
 
 export default async function (lab) {
   const relays = await lab.ipfs();
   await lab.repeat(async () => {
-    const [carol, dave] = await Promise.all([kuboAtHome(lab, 'carol', relays), kuboAtHome(lab, 'dave', relays)]);
-    await dave.kubo.connect(carol.circuit);
-    lab.report.rate('kubo direct', await happensWithin(30, () => dave.kubo.isDirectlyConnectedTo(carol.kubo.id)));
+    await punchBetweenKubos(lab, relays);
+    await tradeBetweenHomes(lab, { directRate: 'kubo direct' });
   });
 }

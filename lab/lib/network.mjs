@@ -1,7 +1,7 @@
 // The topology: one bridge as the internet, public hosts on it, and routers with a LAN behind them.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { Daemon, exec, labFolder } from './system.mjs';
 
 // libp2p does not treat documentation ranges as public, and its DHT accepts only three peers per /16. So each host gets its own 11.N.0.0/16.
@@ -19,10 +19,16 @@ const ipBatch = (prefix, commands) => exec([...prefix, 'ip', '-batch', '-'], { i
 const setKernel = (prefix, settings) =>
   exec([...prefix, 'bash', '-ec', Object.entries(settings).map(([key, value]) => `echo ${value} > /proc/sys/net/${key}`).join('\n')]);
 
+/** Makes new IPv6 addresses usable immediately. Does nothing on a kernel without IPv6. */
+async function skipDuplicateAddressDetection(prefix) {
+  if (existsSync('/proc/sys/net/ipv6')) await setKernel(prefix, { 'ipv6/conf/default/accept_dad': 0 });
+}
+
 /** Creates the bridge. Its gateway routes the homes' IPv6 prefixes and drops all other packets, so a stray packet leaves its host and can be counted. */
 export async function createInternet() {
-  await ipBatch([], ['link set lo up', 'link add name internet type bridge mcast_snooping 0', `addr add ${gateway[4]}/8 dev internet`, 'link set internet up']);
   await setKernel([], { 'ipv4/ip_forward': 0 });
+  await skipDuplicateAddressDetection([]);
+  await ipBatch([], ['link set lo up', 'link add name internet type bridge mcast_snooping 0', `addr add ${gateway[4]}/8 dev internet`, 'link set internet up']);
 }
 
 /** A network namespace with one interface, eth0. */
@@ -71,11 +77,14 @@ export class Host {
     return this.exec(['nft', '-f', '-'], { input: rules });
   }
 
-  /** Counts the packets that the host sends and that match an nftables expression. Returns a function that reads the count. */
-  async countSentPackets(match) {
+  /** Counts the traffic that the host sends and that matches an nftables expression. Returns a function that reads `{ packets, bytes }`. */
+  async countSent(match) {
     const table = `counter${this.#counters++}`;
-    await this.nft(`table inet ${table} { counter sent {}; chain output { type filter hook output priority 0; oifname != "lo" ${match} counter name sent; }; }`);
-    return async () => Number(/packets (\d+)/.exec(await this.exec(['nft', 'list', 'counter', 'inet', table, 'sent']))[1]);
+    await this.nft(`table inet ${table} { counter sent {}; chain output { type filter hook output priority 0; ${match} counter name sent; }; }`);
+    return async () => {
+      const { nftables } = JSON.parse(await this.exec(['nft', '--json', 'list', 'counter', 'inet', table, 'sent']));
+      return nftables.find((entry) => entry.counter).counter;
+    };
   }
 
   /** Returns whether the kernel has an established TCP connection to an IP address. */
@@ -96,7 +105,7 @@ export class Host {
     mkdirSync(this.folder, { recursive: true });
     await exec(['ip', 'netns', 'add', this.name]);
     await this.ip('link set lo up');
-    if (this.family === 6) await setKernel(this.enter, { 'ipv6/conf/default/accept_dad': 0 });
+    if (this.family === 6) await skipDuplicateAddressDetection(this.enter);
   }
 
   /** Connects eth0 to the internet bridge. Without `address`, the host gets a new one. */
@@ -105,7 +114,7 @@ export class Host {
     this.address = address ?? addresses[this.family];
     if (this.family === 6) {
       await setKernel([], { 'ipv6/conf/all/forwarding': 1 });
-      await ipBatch([], [`addr replace ${gateway[6]}/16 dev internet nodad`]);
+      await ipBatch([], [`addr replace ${gateway[6]}/16 dev internet`]);
     }
     await this.plugInto([], 'internet', `${this.address}/${this.family === 4 ? 8 : 16}`, gateway[this.family]);
     // The real internet carries no multicast, so mDNS must not connect public hosts.
@@ -129,6 +138,8 @@ export class Host {
 
   async remove() {
     await Promise.all(this.#daemons.map((daemon) => daemon.stop()));
+    // A peer that was started with --detach is not among the daemons.
+    await exec(['bash', '-c', `kill -KILL $(ip netns pids ${this.name})`], { check: false });
     if (this.#uplink) await this.ip('link del eth0');
     await exec(['ip', 'netns', 'del', this.name]);
   }
@@ -168,6 +179,12 @@ export class Router extends Host {
           meta l4proto ipv6-icmp accept
           iifname "eth0" ct state established,related accept
           iifname "eth0" drop
+        }
+        # On the internet, a dial to a dead host usually times out. Here, the failed ARP request would report it early.
+        chain output {
+          type filter hook output priority 0;
+          icmp type destination-unreachable drop
+          icmpv6 type destination-unreachable drop
         }
       }`);
   }

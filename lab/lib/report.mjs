@@ -1,4 +1,5 @@
 // The measurements of one case, compared with their targets.
+import { stopwatch } from './system.mjs';
 
 const format = (seconds) => `${seconds.toFixed(1)} s`;
 
@@ -11,6 +12,13 @@ export class Report {
     if (!this.#times.has(name)) this.#times.set(name, { target, values: [] });
     this.#times.get(name).values.push(seconds);
     console.log(`  ${name}: ${format(seconds)}`);
+  }
+
+  /** Runs a step and records its duration. */
+  async measure(name, step, target) {
+    const elapsed = stopwatch();
+    await step();
+    this.time(name, elapsed(), target);
   }
 
   /** Records an outcome that may fail in some runs. `target` is the minimum share of successes, or the name of a rate to match. */

@@ -35,15 +35,15 @@ export async function gossipLesson(from, to) {
   await until(`the lesson of ${from.name} to reach ${to.name}`, async () => (await to.rpc('lessons.list')).lessons.some((lesson) => lesson.text === text));
 }
 
-/** Starts peers in two new homes, which know only the bootstrap list. One buys from the other. Returns whether the path became direct. */
-export async function tradeBetweenHomes(lab, routerOptions) {
-  const [alice, bob] = await lab.peers([await lab.home('alice', routerOptions), await lab.home('bob', routerOptions)]);
+/** Starts peers in two new homes, which know only the bootstrap list. One buys from the other. */
+export async function tradeBetweenHomes(lab, { router, directRate = 19 / 20 } = {}) {
+  const [alice, bob] = await lab.peers([await lab.home('alice', router), await lab.home('bob', router)]);
   lab.report.time('start to API ready', Math.max(alice.startupSeconds, bob.startupSeconds));
   const trade = await Trade.open(alice, bob);
   lab.report.time('start to first paid call', bob.uptime(), 15);
 
   const direct = await becomesDirect(bob.host, alice.host);
-  lab.report.rate('direct', direct, 19 / 20);
+  lab.report.rate('direct', direct, directRate);
   await trade.call({ bytes: direct ? largerThanCircuit : 16 });
   await trade.assertPaidOnce();
 
@@ -51,7 +51,6 @@ export async function tradeBetweenHomes(lab, routerOptions) {
     assert.deepEqual(await peer.neighbours(), [other.id], `${peer.name} must not count IPFS nodes as neighbours.`);
     assert.equal((await peer.rpc('node.info')).connectedPeers, 1, `${peer.name} must not count IPFS nodes as connected peers.`);
   }
-  return direct;
 }
 
 /** Starts a TCP-only kubo in a new home, and waits until it can punch. */
@@ -59,4 +58,61 @@ export async function kuboAtHome(lab, name, relays) {
   const kubo = await lab.kubo(await lab.home(name), { relays: relays.slice(0, 2) });
   await Promise.all(relays.map((relay) => kubo.connect(relay.address)));
   return { kubo, circuit: await kubo.circuitAddress() };
+}
+
+/** Starts a Hyperspace peer on a public host. With default settings, it relays for others. */
+export const publicPeer = async (lab, name, options) => lab.peer(await lab.publicHost(name), options);
+
+/** Starts two peers on a LAN without internet, and measures how soon they meet. */
+export async function meetOnLan(lab, family) {
+  const lan = await lab.router('switch', { uplink: false, family });
+  const [alice, bob] = await lab.peers([await lab.lanHost('alice', lan), await lab.lanHost('bob', lan)]);
+  await lab.report.measure('API ready to meeting', () => meet(alice, bob));
+  lab.report.time('start to meeting', bob.uptime(), 5);
+  await (await Trade.open(alice, bob)).assertPaidOnce();
+}
+
+/** Checks a small call, a 4 MB result and circle gossip between two homes that cannot punch. The public peer is not in their circle. */
+export async function tradeThroughPublicPeer(lab, routers) {
+  await lab.ipfs();
+  await publicPeer(lab, 'volunteer');
+  await lab.repeat(async () => {
+    const [alice, bob] = await lab.peers([await lab.home('alice', routers[0]), await lab.home('bob', routers[1])]);
+    const trade = await Trade.open(alice, bob);
+    lab.report.time('start to first paid call', bob.uptime(), 15);
+    await lab.report.measure('4 MB result', () => trade.call({ bytes: 4_000_000 }));
+
+    await formCircle(alice, bob);
+    await lab.report.measure('circle gossip, both ways', () => Promise.all([gossipLesson(alice, bob), gossipLesson(bob, alice)]));
+    await trade.assertPaidOnce();
+    assert.ok(!(await bob.host.isConnectedTo(alice.host.publicAddress)), 'The path must be relayed, or this case tests nothing.');
+  });
+}
+
+/**
+ * Causes a fault while a paid call is executing. `fault` receives a function that lets the tool respond. Measures the time to a working call.
+ * Then retries the interrupted call, and checks that nothing was executed or paid twice.
+ */
+export async function recoverFrom(lab, trade, fault) {
+  const key = randomUUID();
+  let respond;
+  trade.server.beforeResponse = () => new Promise((resolve) => (respond = resolve));
+  // The interrupted call may succeed or fail. The retry below must succeed either way.
+  const interrupted = Promise.allSettled([trade.call({ key })]);
+  await until('the call to reach the tool', () => respond);
+  trade.server.beforeResponse = undefined;
+
+  await fault(respond);
+  await lab.report.measure('fault to working call', () => trade.callUntilDelivered({ timeoutMs: 3000 }), 10);
+  const [{ status }] = await interrupted;
+  lab.report.rate('interrupted call completed without a retry', status === 'fulfilled');
+  await trade.callUntilDelivered({ key });
+  await trade.assertPaidOnce();
+}
+
+/** Punches between two kubo nodes in new homes, and records the rate "kubo direct". */
+export async function punchBetweenKubos(lab, relays) {
+  const [carol, dave] = await Promise.all([kuboAtHome(lab, 'carol', relays), kuboAtHome(lab, 'dave', relays)]);
+  await dave.kubo.connect(carol.circuit);
+  lab.report.rate('kubo direct', await happensWithin(30, () => dave.kubo.isDirectlyConnectedTo(carol.kubo.id)));
 }

@@ -1,0 +1,5 @@
+import { meetOnLan } from '../lib/scenarios.mjs';
+
+export const summary = 'Two peers meet and trade on a LAN without internet.';
+
+export default (lab) => lab.repeat(() => meetOnLan(lab, 4));
