@@ -1,15 +1,17 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Watch;
 
 /// <summary>
 /// Polls every incoming on-chain channel, at startup and then periodically. The actor claims the funds that this peer has earned before the payer can withdraw
-/// them. It keeps no state of its own. Instead it relies on the channel actors and chain actors, and sends them only idempotent commands.
+/// them. It persists no state. Instead it relies on the channel actors and chain actors, and sends them only idempotent commands.
 /// </summary>
 internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 {
@@ -19,6 +21,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PayerId _self;
     private readonly ChannelWatchPolicy _watch;
+    private readonly ConcurrentDictionary<ChannelId, Claim> _claims = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
     public ChannelWatchActor(IReadOnlyActorRegistry registry, PayerId self, ChannelWatchPolicy watch)
@@ -49,9 +52,15 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
             return new Checked("the channel list did not respond.");
         }
 
-        foreach (var batch in totals.Receiving.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed }).Chunk(MaxConcurrentChecks))
+        var open = totals.Receiving.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed }).Select(c => c.ChannelId).ToList();
+        foreach (var closed in _claims.Keys.Except(open))
         {
-            await Task.WhenAll(batch.Select(channel => CheckChannelAsync(channel.ChannelId)));
+            _claims.TryRemove(closed, out _);
+        }
+
+        foreach (var batch in open.Chunk(MaxConcurrentChecks))
+        {
+            await Task.WhenAll(batch.Select(CheckChannelAsync));
         }
 
         return new Checked(null);
@@ -82,20 +91,30 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
             return new Refusal(ErrorCodes.Timeout, "the channel's chain could not be queried.");
         }
 
-        switch (_watch.Decide(channel))
+        switch (_watch.Decide(channel, await GetClaimedAsync(channel)))
         {
             case ChannelWatchAction.Close:
                 return await channels.Ask<object>(new PayeeChannelCommands.Close(channelId, _self, null), AskTimeout) as Refusal;
-            case ChannelWatchAction.Settle:
-                return
-                    await channels.Ask<object>(new PayeeChannelCommands.GetHighestVoucher(channelId), AskTimeout) is HighestVoucher highest
-                    && ChannelWatchPolicy.CreateSettleCommand(highest) is { } submit
-                    ? await (await _registry.GetAsync<ActorKeys.Chain>()).Ask<object>(submit, AskTimeout) as Refusal
-                    : null;
+            case ChannelWatchAction.Settle
+                when await channels.Ask<object>(new PayeeChannelCommands.GetHighestVoucher(channelId), AskTimeout) is HighestVoucher highest
+                    && ChannelWatchPolicy.CreateSettleCommand(highest) is { } submit:
+                _claims[channelId] = new Claim(submit.IntentId, highest.Voucher!.CumulativeMicro);
+                return await (await _registry.GetAsync<ActorKeys.Chain>()).Ask<object>(submit, AskTimeout) as Refusal;
             default:
                 return null;
         }
     }
+
+    /// <summary>Returns the amount of the latest claim if the escrow does not show it yet and it has not failed. Otherwise returns 0.</summary>
+    private async Task<ulong> GetClaimedAsync(PayeeChannelView channel) =>
+        _claims.TryGetValue(channel.ChannelId, out var claim)
+        && claim.CumulativeMicro > channel.Settled.MicroUnits
+        && await (await _registry.GetAsync<ActorKeys.Chain>()).Ask<object>(new ChainCommands.Get(claim.IntentId), AskTimeout)
+            is ChainIntentView { Status: ChainIntentStatus.Pending or ChainIntentStatus.Confirmed }
+            ? claim.CumulativeMicro
+            : 0;
+
+    private sealed record Claim(string IntentId, ulong CumulativeMicro);
 
     private sealed record Check;
 

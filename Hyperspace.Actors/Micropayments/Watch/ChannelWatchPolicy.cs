@@ -37,7 +37,9 @@ internal sealed record ChannelWatchPolicy
     public ulong SettleThresholdMicro { get; init; } = 1_000_000;
 
     /// <summary>Returns the action to take for a channel whose state was just refreshed from the escrow.</summary>
-    public ChannelWatchAction Decide(PayeeChannelView channel) =>
+    /// <param name="channel">The channel's state.</param>
+    /// <param name="claimedMicro">The cumulative amount of a claim in flight, which does not count toward the threshold again.</param>
+    public ChannelWatchAction Decide(PayeeChannelView channel, ulong claimedMicro = 0) =>
         channel switch
         {
             { OnChain: false } or { Phase: ChannelPhase.Closed } => ChannelWatchAction.None,
@@ -45,8 +47,9 @@ internal sealed record ChannelWatchPolicy
             // Repeating the close has no effect on a closing channel, and restarts a close that failed.
             { CloseRequestedAt: > 0 } => ChannelWatchAction.Close,
             { Phase: ChannelPhase.Open }
-                when channel.Accepted.MicroUnits > channel.Settled.MicroUnits
-                    && channel.Accepted.MicroUnits - channel.Settled.MicroUnits >= SettleThresholdMicro => ChannelWatchAction.Settle,
+                when Math.Max(channel.Settled.MicroUnits, claimedMicro) is var claimed
+                    && channel.Accepted.MicroUnits > claimed
+                    && channel.Accepted.MicroUnits - claimed >= SettleThresholdMicro => ChannelWatchAction.Settle,
             _ => ChannelWatchAction.None,
         };
 

@@ -7,6 +7,8 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Watch;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
@@ -76,6 +78,22 @@ public sealed class ChannelWatchPolicyTests
         await on.SubmitVoucherAsync(1200);
         await Eventually.TrueAsync(async () => await on.Channel.TokensOfPayee() == 1200);
         Assert.Equal(2UL, await on.Channel.Chain.Node.GetTransactionCountAsync(on.Wallet.Address, pending: true, default));
+    }
+
+    [SkippableFact]
+    public async Task Pending_claim_does_not_count_toward_the_threshold_again()
+    {
+        await using var on = await Payee.StartAsync("pending");
+        Task<ulong> CountTransactionsAsync() => on.Channel.Chain.Node.GetTransactionCountAsync(on.Wallet.Address, pending: true, default);
+        await on.Channel.Chain.CallRpcAsync("evm_setAutomine", false);
+        await on.SubmitVoucherAsync(700);
+        await Eventually.TrueAsync(async () => await CountTransactionsAsync() == 1);
+
+        await on.SubmitVoucherAsync(1100);
+        await on.WaitForPollsAsync();
+
+        var intent = new ChainCommands.Get($"settle-{ChannelIds.ToId(on.Channel.Id)}-1100");
+        Assert.IsType<Refusal>(await on.Engine.Get<ActorKeys.Chain>().Ask<object>(intent, EngineFixture.Timeout));
     }
 
     [SkippableFact]
