@@ -42,6 +42,7 @@ public static class TransportExtensions
                 {
                     KeyPair = s.GetRequiredService<PeerIdentity>().Keys,
                     IsBlocked = CreateBlockCheck(s),
+                    IsLogged = NeighborSwitch.RunsHyperspace,
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
                     AgentVersion = s.GetRequiredService<PeerOptions>().AgentVersion,
                     OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId },
@@ -64,10 +65,19 @@ public static class TransportExtensions
                 s.GetRequiredService<ILoggerFactory>()
             );
         });
-        services.AddSingleton<ISwitch>(s => s.GetRequiredService<Libp2pSwitch>());
+        services.AddSingleton(s => new NeighborSwitch(
+            s.GetRequiredService<Libp2pSwitch>(),
+            ServesOnlyMembers(s) ? s.GetRequiredService<IPeerDirectory>() : null,
+            s.GetRequiredService<TimeProvider>()
+        ));
+        services.AddSingleton<ISwitch>(s => s.GetRequiredService<NeighborSwitch>());
         services.AddSingleton<IPubSub>(s => s.GetRequiredService<NetworkProtocols>().PubSub);
         services.AddSingleton<IContentRouting>(s => s.GetRequiredService<NetworkProtocols>().Routing);
-        services.AddSingleton<IRpc>(s => s.GetRequiredService<NetworkProtocols>().Rpc);
+        services.AddSingleton<IRpc>(s =>
+            s.GetRequiredService<NetworkProtocols>().Rpc is var rpc && ServesOnlyMembers(s)
+                ? new MembersOnlyRpc(rpc, s.GetRequiredService<NeighborSwitch>().IsAdmitted)
+                : rpc
+        );
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
         services.AddHostedService<NetworkService>();
@@ -108,6 +118,8 @@ public static class TransportExtensions
                 system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options.Bootstrap, file, loggers)), "bootstrap");
             }
         );
+
+    private static bool ServesOnlyMembers(IServiceProvider services) => services.GetRequiredService<PeerOptions>().Network == NetworkMode.Circles;
 
     private static Func<PeerId, bool> CreateBlockCheck(IServiceProvider services) =>
         services.GetService<IPeerDirectory>() is { } directory ? peer => directory.GetRelation(peer.ToString()) == PeerRelation.Blocked : _ => false;

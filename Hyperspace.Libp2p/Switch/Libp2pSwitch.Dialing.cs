@@ -62,7 +62,7 @@ public sealed partial class Libp2pSwitch
                 return inbound;
             }
 
-            _peerLog.OnUnreachable(peer, e.Message);
+            _peerLog.OnUnreachable(_store.Find(peer) ?? new PeerRecord(peer, [], [], null), e.Message);
             throw;
         }
     }

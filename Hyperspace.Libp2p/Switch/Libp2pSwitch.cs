@@ -46,11 +46,11 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         LocalPeer = options.KeyPair.PeerId;
         _connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
         _store = new PeerStore(options.MaxKnownPeers, options.MaxAddressesPerPeer, options.AddressTtl, options.TimeProvider, _connections.Contains);
-        _peerLog = new PeerConnectionLogger(_logger, options.TimeProvider);
+        _peerLog = new PeerConnectionLogger(_logger, options.TimeProvider, options.IsLogged);
         _observers = new SwitchObservers(
             _connections.GetEpoch,
             _store.Find,
-            (record, peers) => _peerLog.OnConnected(record, GetRemoteAddress(record.Peer), !HasDialed(record.Peer), peers),
+            record => _peerLog.OnConnected(record, GetRemoteAddress(record.Peer), !HasDialed(record.Peer)),
             _peerLog.OnDisconnected,
             _logger
         );

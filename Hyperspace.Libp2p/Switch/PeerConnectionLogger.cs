@@ -4,9 +4,12 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>Logs peer connections, disconnections with their reasons, and failed dials.</summary>
-internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider time)
+internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider time, Func<PeerRecord, bool> isLogged)
 {
     private const int MaxAgentLength = 64;
+
+    // Guarded by the lock of SwitchObservers, which reports every connection and disconnection.
+    private readonly HashSet<PeerId> _connected = [];
     private readonly LogRateLimiter _connectedLimiter = new(time, burst: 20, TimeSpan.FromSeconds(10));
     private readonly LogRateLimiter _disconnectedLimiter = new(time, burst: 20, TimeSpan.FromSeconds(10));
     private readonly LogRateLimiter _unreachableLimiter = new(time, burst: 3, TimeSpan.FromMinutes(1));
@@ -15,33 +18,32 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
     /// <param name="peer">The peer that connected.</param>
     /// <param name="address">The peer's remote address, or null if the connection has already closed.</param>
     /// <param name="inbound">Whether the remote peer dialed the connection.</param>
-    /// <param name="peers">The current number of connected peers.</param>
-    public void OnConnected(PeerRecord peer, Multiaddr? address, bool inbound, int peers)
+    public void OnConnected(PeerRecord peer, Multiaddr? address, bool inbound)
     {
-        if (logger.IsEnabled(LogLevel.Information) && _connectedLimiter.TryTake(out var more))
+        if (isLogged(peer) && _connected.Add(peer.Peer) && logger.IsEnabled(LogLevel.Information) && _connectedLimiter.TryTake(out var more))
         {
             var agent = peer.AgentVersion is { Length: > 0 } version ? version[..Math.Min(version.Length, MaxAgentLength)] : "unknown agent";
-            LogCame(peer.Peer, inbound ? "inbound from" : "outbound to", address, agent, peers, more);
+            LogCame(peer.Peer, inbound ? "inbound from" : "outbound to", address, agent, _connected.Count, more);
         }
     }
 
     /// <summary>Logs that the last connection to a peer closed.</summary>
-    public void OnDisconnected(PeerId peer, string reason, int peers)
+    public void OnDisconnected(PeerId peer, string reason)
     {
-        if (logger.IsEnabled(LogLevel.Information) && _disconnectedLimiter.TryTake(out var more))
+        if (_connected.Remove(peer) && logger.IsEnabled(LogLevel.Information) && _disconnectedLimiter.TryTake(out var more))
         {
-            LogWent(peer, reason.TrimEnd('.'), peers, more);
+            LogWent(peer, reason.TrimEnd('.'), _connected.Count, more);
         }
     }
 
     /// <summary>
     /// Logs that a peer could not be dialed. This is common, because the addresses learned from the network often belong to peers that went offline long ago.
     /// </summary>
-    public void OnUnreachable(PeerId peer, string reason)
+    public void OnUnreachable(PeerRecord peer, string reason)
     {
-        if (logger.IsEnabled(LogLevel.Information) && _unreachableLimiter.TryTake(out var more))
+        if (isLogged(peer) && logger.IsEnabled(LogLevel.Information) && _unreachableLimiter.TryTake(out var more))
         {
-            LogNotReached(peer, reason.TrimEnd('.'), more);
+            LogNotReached(peer.Peer, reason.TrimEnd('.'), more);
         }
     }
 

@@ -8,14 +8,14 @@ namespace Hyperspace.Libp2p.Switch;
 /// </summary>
 /// <param name="getEpoch">Returns a peer's connection epoch, or 0 if it is not connected.</param>
 /// <param name="find">Returns a peer's peer store entry.</param>
-/// <param name="onConnected">Called when a peer is reported as connected, with the number of connected peers.</param>
-/// <param name="onDisconnected">Called when a peer is reported as disconnected, with the reason and the number of connected peers.</param>
+/// <param name="onConnected">Called when a peer is reported as connected.</param>
+/// <param name="onDisconnected">Called when a peer is reported as disconnected, with the reason.</param>
 /// <param name="logger">The logger for exceptions thrown by observers.</param>
 internal sealed class SwitchObservers(
     Func<PeerId, long> getEpoch,
     Func<PeerId, PeerRecord?> find,
-    Action<PeerRecord, int> onConnected,
-    Action<PeerId, string, int> onDisconnected,
+    Action<PeerRecord> onConnected,
+    Action<PeerId, string> onDisconnected,
     ILogger logger
 )
 {
@@ -79,7 +79,7 @@ internal sealed class SwitchObservers(
             if (_reported.TryGetValue(peer, out var reported) && reported != epoch)
             {
                 _reported.Remove(peer);
-                onDisconnected(peer, reason, _reported.Count);
+                onDisconnected(peer, reason);
                 NotifyAll(o => o.PeerDisconnected(peer));
             }
 
@@ -90,7 +90,7 @@ internal sealed class SwitchObservers(
             else if (identified != 0 && !_reported.ContainsKey(peer) && find(peer) is { } record)
             {
                 _reported[peer] = epoch;
-                onConnected(record, _reported.Count);
+                onConnected(record);
                 NotifyAll(o => o.PeerIdentified(record));
             }
         }

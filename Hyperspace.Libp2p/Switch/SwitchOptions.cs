@@ -15,6 +15,9 @@ public sealed record SwitchOptions
     /// <summary>A thread-safe predicate that rejects all connections with an authenticated peer (go-libp2p: ConnectionGater).</summary>
     public Func<PeerId, bool>? IsBlocked { get; init; }
 
+    /// <summary>A predicate that selects the peers whose connections and failed dials are logged. The default selects all peers.</summary>
+    public Func<PeerRecord, bool> IsLogged { get; init; } = _ => true;
+
     /// <summary>
     /// The addresses to listen on: <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>, followed by <c>/ws</c> for WebSocket (browsers). Port 0 selects a free port. If
     /// empty, the switch only dials.

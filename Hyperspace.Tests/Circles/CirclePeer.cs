@@ -1,11 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Transport;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Circles;
@@ -24,6 +24,8 @@ internal sealed class CirclePeer(string name) : IAsyncDisposable
 
     public string DataDirectory => _directory.FullName;
 
+    public NetworkMode Network { get; init; }
+
     public Wiretap Wiretap { get; } = new();
 
     public static async Task<CirclePeer> StartAsync(string name)
@@ -41,12 +43,13 @@ internal sealed class CirclePeer(string name) : IAsyncDisposable
             {
                 DataDirectory = _directory.FullName,
                 DisplayName = name,
+                Network = Network,
                 LocalTools = new LocalToolOptions(),
             },
             apiPort: 0,
             LogSettings.FromEnvironment(),
             CancellationToken.None,
-            configureServices: services => services.AddSingleton<ISwitch>(s => Wiretap.Wrap(s.GetRequiredService<Libp2pSwitch>()))
+            configureServices: services => services.AddSingleton<ISwitch>(s => Wiretap.Wrap(s.GetRequiredService<NeighborSwitch>()))
         );
         (Id, Api) = (_process.PeerId, ApiClient.ForDataDirectory(_directory.FullName));
     }

@@ -1,0 +1,139 @@
+using System.Collections.ObjectModel;
+using System.Net;
+using Hyperspace.Actors.Access;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Ping;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
+
+namespace Hyperspace.Actors.Transport;
+
+/// <summary>
+/// The view of the switch that gossip, the Hyperspace DHT, RPC and the actors use. It lists only neighbors: peers that run a Hyperspace protocol. IPFS nodes
+/// share the switch as relays and DHT servers, but are never counted or synchronized with.
+/// </summary>
+/// <param name="network">The underlying switch.</param>
+/// <param name="members">The directory, if this peer serves only its circles and trusted peers. Null to serve every peer.</param>
+/// <param name="time">The time provider.</param>
+internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? members, TimeProvider time) : ISwitch
+{
+    // The two sides of a new membership learn about it at different times, so a stranger's stream waits before it is rejected.
+    private static readonly TimeSpan AdmissionTimeout = TimeSpan.FromSeconds(30);
+
+    private Snapshot? _snapshot;
+
+    public PeerId LocalPeer => network.LocalPeer;
+
+    public IReadOnlyList<Multiaddr> ListenAddresses => network.ListenAddresses;
+
+    public IReadOnlyCollection<PeerId> ConnectedPeers
+    {
+        get
+        {
+            var (connected, version) = (network.ConnectedPeers, members?.Version ?? 0);
+            if (_snapshot is { } cached && ReferenceEquals(cached.Connected, connected) && cached.Version == version)
+            {
+                return cached.Neighbors;
+            }
+
+            var peers = connected.Select(peer => (Id: peer, Record: network.Find(peer) is { Protocols.Count: > 0 } record ? record : null)).ToList();
+            var neighbors = new ReadOnlySet<PeerId>(
+                peers
+                    .Where(peer => IsAdmitted(peer.Id) && (peer.Record is null ? IsNearby(peer.Id) : RunsHyperspace(peer.Record)))
+                    .Select(p => p.Id)
+                    .ToHashSet()
+            );
+            _snapshot = peers.TrueForAll(peer => peer.Record is not null) ? new Snapshot(connected, version, neighbors) : null;
+            return neighbors;
+        }
+    }
+
+    /// <summary>Returns whether a peer reported a Hyperspace protocol in Identify.</summary>
+    public static bool RunsHyperspace(PeerRecord peer) => peer.Protocols.Any(protocol => protocol.StartsWith("/hyperspace/", StringComparison.Ordinal));
+
+    /// <summary>Returns whether this peer serves another peer.</summary>
+    public bool IsAdmitted(PeerId peer) => members is null || members.IsTrusted(peer.ToString());
+
+    public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32) => Handle(protocol, handler, maxInboundPerPeer, runOnLimited: false);
+
+    public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer, bool runOnLimited) =>
+        network.Handle(
+            protocol,
+            !IsRestricted(protocol)
+                ? handler
+                : async (stream, cancellationToken) =>
+                {
+                    await WaitForAdmissionAsync(stream.RemotePeer, cancellationToken).ConfigureAwait(false);
+                    await handler(stream, cancellationToken).ConfigureAwait(false);
+                },
+            maxInboundPerPeer,
+            runOnLimited
+        );
+
+    public void Unhandle(string protocol) => network.Unhandle(protocol);
+
+    public Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default) => network.DialAsync(address, cancellationToken);
+
+    public Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, CancellationToken cancellationToken = default) =>
+        OpenStreamAsync(peer, protocols, runOnLimited: false, cancellationToken);
+
+    public Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, bool runOnLimited, CancellationToken cancellationToken = default) =>
+        protocols.Count > 0 && IsRestricted(protocols[0]) && !IsAdmitted(peer)
+            ? Task.FromException<IPeerStream>(NotAMember(peer))
+            : network.OpenStreamAsync(peer, protocols, runOnLimited, cancellationToken);
+
+    public Task DisconnectAsync(PeerId peer) => network.DisconnectAsync(peer);
+
+    public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) => network.AddAddresses(peer, addresses);
+
+    public bool HasDialed(PeerId peer) => network.HasDialed(peer);
+
+    public IReadOnlyList<IPAddress> GetRemoteIps(PeerId peer) => network.GetRemoteIps(peer);
+
+    public void Tag(PeerId peer, string tag, int value) => network.Tag(peer, tag, value);
+
+    public void Protect(PeerId peer, string tag, bool isProtected) => network.Protect(peer, tag, isProtected);
+
+    public PeerRecord? Find(PeerId peer) => network.Find(peer);
+
+    public IDisposable Observe(ISwitchObserver observer) =>
+        new NeighborObservation(network, members, observer, peer => RunsHyperspace(peer) && IsAdmitted(peer.Peer));
+
+    private static IOException NotAMember(PeerId peer) => new($"Peer {peer} is not a member of this peer's circles, and the network mode is 'circles'.");
+
+    // RPC is restricted by method instead, because a stranger must be able to redeem a ticket.
+    private bool IsRestricted(string protocol) => members is not null && protocol is not (RpcService.ProtocolId or PingService.Protocol);
+
+    // Before Identify completes, a peer at a public address is probably an IPFS node, and a nearby peer is probably a neighbor.
+    private bool IsNearby(PeerId peer) => network.GetRemoteAddress(peer) is { } address && !PublicAddress.IsPublic(address);
+
+    private async Task WaitForAdmissionAsync(PeerId peer, CancellationToken cancellationToken)
+    {
+        var admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        void Check()
+        {
+            if (IsAdmitted(peer))
+            {
+                admitted.TrySetResult();
+            }
+        }
+
+        members!.Changed += Check;
+        try
+        {
+            Check();
+            await admitted.Task.WaitAsync(AdmissionTimeout, time, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw NotAMember(peer);
+        }
+        finally
+        {
+            members.Changed -= Check;
+        }
+    }
+
+    private sealed record Snapshot(IReadOnlyCollection<PeerId> Connected, long Version, IReadOnlyCollection<PeerId> Neighbors);
+}
