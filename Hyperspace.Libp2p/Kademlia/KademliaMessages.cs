@@ -96,6 +96,22 @@ internal static class KademliaMessages
         }
     }
 
+    /// <summary>
+    /// Orders a peer's addresses for a receiver that reads only the first <paramref name="max"/>. A laptop has many interface addresses, which would otherwise
+    /// displace the relay addresses, the only ones that work behind NAT.
+    /// </summary>
+    public static IReadOnlyList<Multiaddr> Prioritize(IReadOnlyList<Multiaddr> addresses, int max) =>
+        addresses.Count <= max
+            ? addresses
+            :
+            [
+                .. addresses
+                    .Where(a => a.IsRelayed)
+                    .OrderBy(a => a.Components[0].Protocol != "ip4")
+                    .Take(max / 2)
+                    .Union(addresses.OrderBy(a => a.IsRelayed).ThenByDescending(PublicAddress.IsPublic).ThenBy(PublicAddress.IsLoopback)),
+            ];
+
     private static Multiaddr? ReadAddress(ReadOnlySpan<byte> bytes, PeerId owner)
     {
         try

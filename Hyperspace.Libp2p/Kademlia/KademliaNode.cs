@@ -46,7 +46,8 @@ internal sealed class KademliaNode : IAsyncDisposable
     public bool IsConnected(PeerId peer) => _switch.ConnectedPeers.Contains(peer);
 
     /// <summary>Returns the known addresses of the given peer. For the local peer, returns its listen addresses.</summary>
-    public IReadOnlyList<Multiaddr> GetAddresses(PeerId peer) => peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [];
+    public IReadOnlyList<Multiaddr> GetAddresses(PeerId peer) =>
+        KademliaMessages.Prioritize(peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [], _options.MaxAddressesPerPeer);
 
     /// <summary>
     /// Runs a function on the server state while holding the lock. The function must return quickly. The only external code that it may call is a record
