@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Threading.Channels;
 using Hyperspace.Libp2p.AutoNat.Wire;
 using Hyperspace.Libp2p.Identify;
 using Hyperspace.Libp2p.Multiformats;
@@ -10,33 +11,41 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.AutoNat;
 
 /// <summary>
-/// Determines whether this peer can be dialed from the public internet (libp2p/specs autonat). The client periodically asks a connected AutoNAT server to dial
-/// this peer back, and decides based on the responses. While this peer is publicly reachable, the addresses at which a dial-back succeeded are announced to
-/// other peers.
+/// Determines whether this peer can be dialed from the public internet, separately for IPv4 and IPv6 (libp2p/specs autonat). The client asks several AutoNAT
+/// servers to dial this peer back as soon as they are connected. An unsolicited inbound connection also counts. While this peer is publicly reachable, the
+/// confirmed addresses are announced to other peers.
 /// </summary>
 public sealed class AutoNatClient : IAsyncDisposable
 {
-    private const int MaxObserved = 8;
+    private const int MaxContacts = 4096;
+    private const string ProtectionTag = "autonat";
     private static readonly string[] Protocols = [AutoNatMessages.Protocol];
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(15);
 
     private readonly Lock _gate = new();
+    private readonly Lock _publishing = new();
+    private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly Libp2pSwitch _switch;
     private readonly AutoNatOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Random _random;
+    private readonly BackgroundTasks _requests;
     private readonly CancellationTokenSource _stop = new();
-    private readonly Dictionary<PeerId, DateTimeOffset> _lastRequestAt = [];
-    private readonly LinkedList<IPAddress> _observed = new();
-    private readonly HashSet<Multiaddr> _confirmedAddresses = [];
-    private ReachabilityState _state;
+    private readonly ReachabilityTracker _ipv4;
+    private readonly ReachabilityTracker _ipv6;
+    private readonly Dictionary<PeerConnection, Link> _links = [];
+    private readonly Dictionary<AddressFamily, IPAddress> _externalIps = [];
+    private readonly RecentContacts<IPAddress> _contactedHosts = new(MaxContacts);
+    private readonly RecentContacts<PeerId> _relayedPeers = new(MaxContacts);
+    private (Reachability IPv4, Reachability IPv6) _published;
     private Task _running = Task.CompletedTask;
 
     /// <summary>Creates the client. No requests are sent until <see cref="Start"/> is called.</summary>
     /// <param name="peers">The switch.</param>
     /// <param name="options">The probe intervals and the number of responses that must agree.</param>
     /// <param name="time">The time provider.</param>
-    /// <param name="random">The random source that selects the server for each request.</param>
+    /// <param name="random">The random source that selects the servers.</param>
     /// <param name="logger">The logger.</param>
     public AutoNatClient(
         Libp2pSwitch peers,
@@ -52,55 +61,57 @@ public sealed class AutoNatClient : IAsyncDisposable
         _time = time ?? TimeProvider.System;
         _random = random ?? Random.Shared;
         _logger = logger ?? NullLogger<AutoNatClient>.Instance;
-        _state = new ReachabilityState(_options.RequiredVotes, _options.MaxVoteAge);
+        _requests = new BackgroundTasks(_logger);
+        (_ipv4, _ipv6) = (new ReachabilityTracker(_options), new ReachabilityTracker(_options));
         peers.ConnectionIdentified += OnConnectionIdentified;
+        peers.Dialing += OnDialing;
+        peers.ListenAddressesChanged += Wake;
+        peers.NetworkChanged += OnNetworkChanged;
     }
 
-    /// <summary>Raised when the reachability changes. Handlers run on a background thread, one call at a time.</summary>
+    /// <summary>
+    /// Raised with the verdict of <see cref="State"/> when <see cref="IPv4"/> or <see cref="IPv6"/> changes. Handlers run on a background thread, one call at
+    /// a time.
+    /// </summary>
     public event Action<Reachability>? Changed;
 
-    /// <summary>The current reachability state.</summary>
-    public ReachabilityState State
-    {
-        get
+    /// <summary>The state of the IP version over which this peer is public. If there is none, the state of IPv4, or of IPv6 if IPv4 has no verdict.</summary>
+    public ReachabilityState State =>
+        (_ipv4.State, _ipv6.State) switch
         {
-            lock (_gate)
-            {
-                return _state;
-            }
-        }
-    }
+            ({ Verdict: Reachability.Public } ipv4, _) => ipv4,
+            (_, { Verdict: Reachability.Public } ipv6) => ipv6,
+            ({ Verdict: Reachability.Unknown }, var ipv6) => ipv6,
+            var (ipv4, _) => ipv4,
+        };
 
-    /// <summary>Starts sending periodic dial-back requests.</summary>
+    /// <summary>Whether other peers can dial this peer over IPv4.</summary>
+    public Reachability IPv4 => _ipv4.State.Verdict;
+
+    /// <summary>Whether other peers can dial this peer over IPv6.</summary>
+    public Reachability IPv6 => _ipv6.State.Verdict;
+
+    /// <summary>Starts sending dial-back requests.</summary>
     public void Start() => _running = Task.Run(RunAsync);
 
     /// <summary>Asks an AutoNAT server to dial this peer back. Only Ok and DialError responses are used to decide whether this peer is reachable.</summary>
-    /// <exception cref="IOException">The peer is unreachable, does not support AutoNAT, or violated the protocol.</exception>
+    /// <exception cref="IOException">The peer is not connected directly, does not support AutoNAT, or violated the protocol.</exception>
     public async Task<DialBackStatus> RequestDialBackAsync(PeerId peer, CancellationToken cancellationToken = default)
     {
-        IReadOnlyList<Multiaddr> candidates;
+        if (_switch.FindDirectConnection(peer) is not { } connection || IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip)
+        {
+            throw new IOException($"Cannot request a dial-back from {peer}: the peer is not connected directly. Dial it first.");
+        }
+
+        Request request;
         lock (_gate)
         {
-            candidates = AutoNatMessages.GetCandidateAddresses(_switch.ListenAddresses, _observed, _options.PrivateNetwork);
+            UpdateCandidates();
+            request = CreateRequest(connection, ip);
         }
 
-        using var timeout = new TimedCancellation(_options.RequestTimeout, _time, cancellationToken);
-        await using var stream = await _switch.OpenStreamAsync(peer, Protocols, timeout.Token).ConfigureAwait(false);
-        await stream.WriteAsync(AutoNatMessages.CreateRequest(_switch.LocalPeer, candidates).ToLengthPrefixed(), timeout.Token).ConfigureAwait(false);
-        var reply = await AutoNatMessages.ReadAsync(stream, timeout.Token).ConfigureAwait(false);
-        if (reply is not { Type: Message.Types.MessageType.DialResponse, DialResponse: { HasStatus: true } response })
-        {
-            throw new AutoNatException($"Invalid AutoNAT response from {peer}: expected a DialResponse.");
-        }
-
-        var status = (DialBackStatus)response.Status;
-        _logger.LogDebug("AutoNAT dial-back response from {Peer}: {Status} {Text}", peer, status, response.StatusText);
-        if (status is DialBackStatus.Ok or DialBackStatus.DialError)
-        {
-            var address = response.HasAddr ? AutoNatMessages.ParseAddress(response.Addr)?.WithoutPeer() : null;
-            RecordResult(peer, status == DialBackStatus.Ok, candidates.FirstOrDefault(c => c.Equals(address)));
-        }
-
+        var status = await SendAsync(request, cancellationToken).ConfigureAwait(false);
+        Publish();
         return status;
     }
 
@@ -108,139 +119,236 @@ public sealed class AutoNatClient : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _switch.ConnectionIdentified -= OnConnectionIdentified;
+        _switch.Dialing -= OnDialing;
+        _switch.ListenAddressesChanged -= Wake;
+        _switch.NetworkChanged -= OnNetworkChanged;
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
+        await _requests.DrainAsync().ConfigureAwait(false);
     }
 
-    private void RecordResult(PeerId peer, bool reached, Multiaddr? address)
-    {
-        if ((_options.PrivateNetwork ? peer.ToString() : GetNetworkPrefix(peer)) is not { } voter)
-        {
-            return;
-        }
+    private void Wake() => _wake.Writer.TryWrite(true);
 
-        Reachability before,
-            after;
-        Multiaddr[] announce;
-        lock (_gate)
-        {
-            before = _state.Verdict;
-            _state = _state.Observe(voter, reached, _time.GetUtcNow());
-            after = _state.Verdict;
-            if (reached && address is not null && _confirmedAddresses.Count < AutoNatLimits.MaxAddresses)
-            {
-                _confirmedAddresses.Add(address);
-            }
-            else if (after == Reachability.Private)
-            {
-                _confirmedAddresses.Clear();
-            }
-
-            announce = after == Reachability.Public ? [.. _confirmedAddresses] : [];
-        }
-
-        _switch.AnnounceConfirmedAddresses(announce);
-        if (before != after)
-        {
-            _logger.LogInformation("Reachability changed: other peers {Can} dial this peer", after == Reachability.Public ? "can" : "cannot");
-            Changed?.Invoke(after);
-        }
-    }
+    private ReachabilityTracker GetTracker(IPAddress ip) => ip.AddressFamily == AddressFamily.InterNetwork ? _ipv4 : _ipv6;
 
     private async Task RunAsync()
     {
+        using var ticks = _time.CreateTimer(_ => Wake(), null, CheckInterval, CheckInterval);
         try
         {
             while (true)
             {
-                var delay = State.Verdict == Reachability.Unknown ? _options.RetryInterval : _options.RefreshInterval;
-                await Task.Delay(delay, _time, _stop.Token).ConfigureAwait(false);
-                if (SelectServer() is { } peer)
+                foreach (var request in SelectRequests())
                 {
-                    await TryRequestDialBackAsync(peer).ConfigureAwait(false);
+                    _requests.Run(() => ProbeAsync(request));
                 }
+
+                Publish();
+                await _wake.Reader.ReadAsync(_stop.Token).ConfigureAwait(false);
             }
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
             // Disposed.
         }
     }
 
-    private async Task TryRequestDialBackAsync(PeerId peer)
+    private List<Request> SelectRequests()
     {
-        try
+        lock (_gate)
         {
-            await RequestDialBackAsync(peer, _stop.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is IOException || (e is OperationCanceledException && !_stop.IsCancellationRequested))
-        {
-            _logger.LogDebug("AutoNAT request to {Peer} failed: {Reason}", peer, e.Message);
+            UpdateCandidates();
+
+            // Servers that this peer dialed come first, because an attacker can open any number of inbound connections.
+            return
+            [
+                .. _links
+                    .Where(link => link.Value.IsServer && GetTracker(link.Value.Ip).IsOutside(link.Value.Ip))
+                    .OrderBy(link => link.Key.Inbound)
+                    .ThenBy(_ => _random.Next())
+                    .Where(link => GetTracker(link.Value.Ip).TryBeginRequest(GetVoter(link.Key, link.Value.Ip), _time.GetUtcNow()))
+                    .Select(link => CreateRequest(link.Key, link.Value.Ip)),
+            ];
         }
     }
 
-    /// <summary>
-    /// Selects a random connected AutoNAT server that was not queried recently. Returns null if there is none, or if this peer has no address for a server to
-    /// dial back.
-    /// </summary>
-    private PeerId? SelectServer()
-    {
-        var now = _time.GetUtcNow();
-        lock (_gate)
-        {
-            if (AutoNatMessages.GetCandidateAddresses(_switch.ListenAddresses, _observed, _options.PrivateNetwork).Count == 0)
-            {
-                return null;
-            }
+    private string GetVoter(PeerConnection server, IPAddress ip) => _options.PrivateNetwork ? server.RemotePeer.ToString() : ReachabilityTracker.GetNetwork(ip);
 
-            foreach (var (peer, at) in _lastRequestAt)
+    // A server dials back only the IP address that the request came from, so the connection determines the IP version.
+    private Request CreateRequest(PeerConnection server, IPAddress ip)
+    {
+        var tracker = GetTracker(ip);
+        return new Request(server, tracker, tracker.Round, GetVoter(server, ip), tracker.Candidates);
+    }
+
+    /// <summary>Derives the candidate addresses from the listen addresses and the IP address that most connected networks observe.</summary>
+    private void UpdateCandidates()
+    {
+        foreach (var closed in _links.Keys.Where(connection => !connection.IsUsable).ToArray())
+        {
+            _links.Remove(closed);
+        }
+
+        foreach (var family in _links.Values.Where(link => link.Observed?.AddressFamily == link.Ip.AddressFamily).GroupBy(link => link.Ip.AddressFamily))
+        {
+            var current = _externalIps.GetValueOrDefault(family.Key);
+            _externalIps[family.Key] = family
+                .GroupBy(link => link.Observed!, link => ReachabilityTracker.GetNetwork(link.Ip))
+                .MaxBy(observers => (observers.Distinct().Count(), observers.Key.Equals(current)))!
+                .Key;
+        }
+
+        var own = _switch.GetAddressesToConfirm().ToLookup(address => IpGroup.GetIpAddress(address)?.AddressFamily);
+        var now = _time.GetUtcNow();
+        _ipv4.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetwork]], _externalIps.Values, _options.PrivateNetwork), now);
+        _ipv6.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetworkV6]], _externalIps.Values, _options.PrivateNetwork), now);
+    }
+
+    private async Task ProbeAsync(Request request)
+    {
+        var server = request.Server.RemotePeer;
+        _switch.Protect(server, ProtectionTag, true);
+        try
+        {
+            var sending = SendAsync(request, _stop.Token);
+            await ((Task)sending).WaitAsync(_options.FailureDelay, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lock (_gate)
             {
-                if (now - at >= _options.RefreshInterval)
+                if (!sending.IsCompleted && !_stop.IsCancellationRequested)
                 {
-                    _lastRequestAt.Remove(peer);
+                    request.Tracker.RecordDelay(request.Round, request.Voter, _time.GetUtcNow());
+                    Wake();
                 }
             }
 
-            PeerId[] servers =
-            [
-                .. _switch.ConnectedPeers.Where(p => !_lastRequestAt.ContainsKey(p) && _switch.Find(p)?.Protocols.Contains(AutoNatMessages.Protocol) == true),
-            ];
-            if (servers.Length == 0)
+            await sending.ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            _logger.LogDebug("AutoNAT request to {Peer} failed: {Reason}", server, e.Message);
+        }
+        finally
+        {
+            _switch.Protect(server, ProtectionTag, false);
+            lock (_gate)
             {
-                return null;
+                request.Tracker.EndRequest(request.Round, request.Voter);
             }
 
-            var next = servers[_random.Next(servers.Length)];
-            _lastRequestAt[next] = now;
-            return next;
+            Wake();
+        }
+    }
+
+    private async Task<DialBackStatus> SendAsync(Request request, CancellationToken cancellationToken)
+    {
+        var server = request.Server.RemotePeer;
+        using var timeout = new TimedCancellation(_options.RequestTimeout, _time, cancellationToken);
+        await using var stream = await request.Server.OpenAsync(Protocols, timeout.Token).ConfigureAwait(false);
+        await stream.WriteAsync(AutoNatMessages.CreateRequest(_switch.LocalPeer, request.Addresses).ToLengthPrefixed(), timeout.Token).ConfigureAwait(false);
+        var reply = await AutoNatMessages.ReadAsync(stream, timeout.Token).ConfigureAwait(false);
+        if (reply is not { Type: Message.Types.MessageType.DialResponse, DialResponse: { HasStatus: true } response })
+        {
+            throw new AutoNatException($"Invalid AutoNAT response from {server}: expected a DialResponse.");
+        }
+
+        var status = (DialBackStatus)response.Status;
+        _logger.LogDebug("AutoNAT dial-back response from {Peer}: {Status} {Text}", server, status, response.StatusText);
+        var reachedAt = status == DialBackStatus.Ok && response.HasAddr ? AutoNatMessages.ParseAddress(response.Addr)?.WithoutPeer() : null;
+        if (reachedAt is not null || status == DialBackStatus.DialError)
+        {
+            lock (_gate)
+            {
+                request.Tracker.RecordDialBack(request.Round, request.Voter, reachedAt, _time.GetUtcNow());
+            }
+        }
+
+        return status;
+    }
+
+    private void Publish()
+    {
+        lock (_publishing)
+        {
+            var before = _published;
+            Multiaddr[] confirmed;
+            lock (_gate)
+            {
+                (_published, confirmed) = ((IPv4, IPv6), [.. _ipv4.Confirmed, .. _ipv6.Confirmed]);
+            }
+
+            _switch.AnnounceConfirmedAddresses(confirmed);
+            if (before != _published)
+            {
+                _logger.LogInformation("Reachability changed: {IPv4} over IPv4, {IPv6} over IPv6", _published.IPv4, _published.IPv6);
+                Changed?.Invoke(State.Verdict);
+            }
+        }
+    }
+
+    private void OnNetworkChanged()
+    {
+        lock (_gate)
+        {
+            _ipv4.Restart(_time.GetUtcNow());
+            _ipv6.Restart(_time.GetUtcNow());
+        }
+
+        Wake();
+    }
+
+    // Even a dial that fails opens this peer's router or firewall for that host.
+    private void OnDialing(Multiaddr address)
+    {
+        if (IpGroup.From(address) is { } host && PublicAddress.IsPublic(host))
+        {
+            lock (_gate)
+            {
+                _contactedHosts.Add(host);
+            }
         }
     }
 
     private void OnConnectionIdentified(PeerConnection connection, IdentifyMessage message)
     {
-        // Over a relayed connection, the observed address is the relay's address.
-        if (connection.RemoteAddress.IsRelayed || message.ObservedAddress is not { } observed || IpGroup.GetIpAddress(observed) is not { } ip)
+        if (connection.RemoteAddress.IsRelayed)
+        {
+            lock (_gate)
+            {
+                _relayedPeers.Add(connection.RemotePeer);
+            }
+
+            return;
+        }
+
+        if (IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip || !(_options.PrivateNetwork || PublicAddress.IsPublic(ip)))
         {
             return;
         }
 
+        // A hole-punched connection may arrive at the listener, but only from a peer that was connected through a relay.
+        var mayBePunched = _switch.GetConnections(connection.RemotePeer).Any(c => c.RemoteAddress.IsRelayed);
+        var observed = message.ObservedAddress is { IsRelayed: false } address ? address.WithoutPeer() : null;
         lock (_gate)
         {
-            _observed.Remove(ip);
-            _observed.AddFirst(ip);
-            while (_observed.Count > MaxObserved)
+            var known = _links.GetValueOrDefault(connection);
+            var observedIp = known?.Observed ?? (observed is null ? null : IpGroup.GetIpAddress(observed));
+            _links[connection] = new Link(ip, observedIp, message.Protocols.Contains(AutoNatMessages.Protocol));
+            if (!connection.Inbound || mayBePunched || _relayedPeers.Contains(connection.RemotePeer) || _contactedHosts.Contains(IpGroup.From(ip)))
             {
-                _observed.RemoveLast();
+                _contactedHosts.Add(IpGroup.From(ip));
+            }
+            else if (known is null && observed is not null && PublicAddress.IsPublic(ip) && GetTracker(ip).State.Verdict != Reachability.Public)
+            {
+                UpdateCandidates();
+                GetTracker(ip).RecordInbound(ip, observed, _time.GetUtcNow());
             }
         }
+
+        Wake();
     }
 
-    /// <summary>
-    /// Returns the network prefix (IPv4 /16 or IPv6 /32) of an AutoNAT server. All servers with the same prefix share one vote on whether the local peer is
-    /// reachable. The prefixes are broad so that one operator cannot cast many votes.
-    /// </summary>
-    private string? GetNetworkPrefix(PeerId peer) =>
-        _switch.GetRemoteAddress(peer) is { } address && IpGroup.GetIpAddress(address) is { } ip
-            ? Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? 2 : 4))
-            : null;
+    /// <summary>A direct connection to a public host, the IP address from which that host sees this peer, and whether the host serves AutoNAT.</summary>
+    private sealed record Link(IPAddress Ip, IPAddress? Observed, bool IsServer);
+
+    private sealed record Request(PeerConnection Server, ReachabilityTracker Tracker, int Round, string Voter, IReadOnlyList<Multiaddr> Addresses);
 }

@@ -18,6 +18,9 @@ public static class AutoNatLimits
     /// <summary>The maximum total number of requests served per minute.</summary>
     public const int RequestsPerMinute = 30;
 
+    /// <summary>The maximum number of requests that a peer sends per minute and IP version, on average. This value is also the burst size.</summary>
+    public const int SentRequestsPerMinute = 16;
+
     /// <summary>The maximum number of open request streams per peer. A peer needs only one.</summary>
     public const int MaxInboundStreams = 2;
 

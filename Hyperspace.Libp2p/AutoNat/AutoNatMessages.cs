@@ -88,9 +88,8 @@ internal static class AutoNatMessages
         Multiaddr[] direct = [.. listening.Where(a => IpGroup.GetIpAddress(a) is not null && !a.IsRelayed)];
         return
         [
-            .. observed
-                .SelectMany(ip => direct.Select(a => WithIp(a, ip)).OfType<Multiaddr>())
-                .Concat(direct)
+            .. direct
+                .Concat(observed.SelectMany(ip => direct.Select(a => WithIp(a, ip)).OfType<Multiaddr>()))
                 .Where(a => privateNetwork || PublicAddress.IsPublic(IpGroup.GetIpAddress(a)!))
                 .Distinct()
                 .Take(AutoNatLimits.MaxAddresses),

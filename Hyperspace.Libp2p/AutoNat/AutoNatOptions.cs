@@ -4,17 +4,18 @@ namespace Hyperspace.Libp2p.AutoNat;
 public sealed record AutoNatOptions
 {
     /// <summary>
-    /// The number of dial-back responses that must agree before this peer is considered reachable or unreachable. The specification requires more than three.
+    /// The number of dial-back responses that must agree before this peer is considered reachable or unreachable. Twice as many servers are asked, so that a
+    /// wrong result is corrected within seconds.
     /// </summary>
-    public int RequiredVotes { get; init; } = 4;
+    public int RequiredVotes { get; init; } = 2;
 
     /// <summary>How long a dial-back response counts toward the decision on whether this peer is reachable.</summary>
-    public TimeSpan MaxVoteAge { get; init; } = TimeSpan.FromHours(2);
+    public TimeSpan MaxVoteAge { get; init; } = TimeSpan.FromMinutes(20);
 
-    /// <summary>The interval between requests while the reachability is unknown.</summary>
-    public TimeSpan RetryInterval { get; init; } = TimeSpan.FromSeconds(15);
+    /// <summary>How long a request may stay unanswered before it counts as a failed dial-back. go-libp2p reports a failure only after 15 seconds.</summary>
+    public TimeSpan FailureDelay { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>The interval between requests once the reachability is known.</summary>
+    /// <summary>The interval at which the reachability is tested again.</summary>
     public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <inheritdoc cref="AutoNatLimits.RequestTimeout"/>

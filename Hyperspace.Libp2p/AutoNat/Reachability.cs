@@ -33,8 +33,8 @@ public enum DialBackStatus
 }
 
 /// <summary>
-/// Tracks whether this peer is publicly reachable, treating each AutoNAT dial-back response as a vote. By default, at least four votes must agree (libp2p/specs
-/// autonat). Only the latest response from each network counts, so one host with many peer ids cannot decide the result. The result changes only when the
+/// Tracks whether this peer is publicly reachable, treating each AutoNAT dial-back response as a vote. Several votes must agree, unless a vote is
+/// conclusive. Only the latest response from each network counts, so one host with many peer ids cannot decide the result. The result changes only when the
 /// opposing votes reach the required count and are in the majority. Old votes expire. This type is immutable.
 /// </summary>
 public sealed record ReachabilityState
@@ -66,17 +66,21 @@ public sealed record ReachabilityState
 
     private IReadOnlyList<(string Voter, bool Reached, DateTimeOffset At)> Votes { get; init; } = [];
 
+    /// <summary>Returns the state without votes. The verdict stays until new votes change it.</summary>
+    public ReachabilityState WithoutVotes() => this with { Votes = [], Confidence = 0 };
+
     /// <summary>Returns the state with one more dial-back result added.</summary>
     /// <param name="voter">The network of the server that responded.</param>
     /// <param name="reached">True for <see cref="DialBackStatus.Ok"/>, false for <see cref="DialBackStatus.DialError"/>. Other statuses are not votes.</param>
     /// <param name="now">The current time.</param>
-    public ReachabilityState Observe(string voter, bool reached, DateTimeOffset now)
+    /// <param name="conclusive">Whether this peer saw the connection arrive. Such a vote needs no second one, but a majority still overrules it.</param>
+    public ReachabilityState Observe(string voter, bool reached, DateTimeOffset now, bool conclusive = false)
     {
         (string, bool, DateTimeOffset)[] votes = [(voter, reached, now), .. Votes.Where(v => v.Voter != voter && now - v.At < MaxAge).Take(MaxVotes - 1)];
         var yes = votes.Count(v => v.Item2);
         var no = votes.Length - yes;
         var verdict =
-            yes >= RequiredVotes && (yes > no || (yes == no && Verdict == Reachability.Public)) ? Reachability.Public
+            (yes >= RequiredVotes || conclusive) && (yes > no || (yes == no && Verdict == Reachability.Public)) ? Reachability.Public
             : no >= RequiredVotes && (no > yes || (no == yes && Verdict == Reachability.Private)) ? Reachability.Private
             : Verdict;
         return this with

@@ -5,6 +5,15 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Probes whether an address reaches a peer, and announces this peer's confirmed addresses.</content>
 public sealed partial class Libp2pSwitch
 {
+    private const string ConfirmedSource = "autonat";
+
+    /// <summary>Raised before an address is dialed. Handlers must not block.</summary>
+    internal event Action<Multiaddr>? Dialing
+    {
+        add => _dialer.Dialing += value;
+        remove => _dialer.Dialing -= value;
+    }
+
     /// <summary>
     /// Checks whether a peer is reachable at an address. Opens a new connection even if one already exists, authenticates the peer, and then closes the new
     /// connection.
@@ -23,5 +32,15 @@ public sealed partial class Libp2pSwitch
     /// Announces the addresses that AutoNAT dial-backs have confirmed as reachable. These addresses replace the previously confirmed ones, and are announced in
     /// addition to the configured addresses.
     /// </summary>
-    internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce("autonat", _options.AnnounceAddresses.Concat(addresses));
+    internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce(ConfirmedSource, addresses);
+
+    /// <summary>Returns the listen addresses without those that are announced only because AutoNAT confirmed them.</summary>
+    internal IReadOnlyList<Multiaddr> GetAddressesToConfirm()
+    {
+        lock (_gate)
+        {
+            var announced = _announced.Where(source => source.Key != ConfirmedSource).SelectMany(source => source.Value);
+            return [.. announced.Concat(_options.AnnounceAddresses).Concat(_listeners.SelectMany(l => l.Addresses))];
+        }
+    }
 }

@@ -14,7 +14,7 @@ public class AutoNatLoopbackTests
         PrivateNetwork = true,
         RequiredVotes = 2,
         RequestsPerMinutePerIp = 100,
-        RetryInterval = TimeSpan.FromMilliseconds(50),
+        FailureDelay = Timeout.InfiniteTimeSpan,
     };
 
     [Fact]

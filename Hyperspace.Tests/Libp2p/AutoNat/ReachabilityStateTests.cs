@@ -105,7 +105,7 @@ public class ReachabilityStateTests
         var listening = new[] { "/ip4/192.168.0.5/tcp/7421", "/ip6/2606:4700::5/tcp/7421/ws" }.Select(Multiaddr.Parse).ToArray();
         var observed = new[] { IPAddress.Parse("8.8.8.8") };
         Assert.Equal(
-            ["/ip4/8.8.8.8/tcp/7421", "/ip6/2606:4700::5/tcp/7421/ws"],
+            ["/ip6/2606:4700::5/tcp/7421/ws", "/ip4/8.8.8.8/tcp/7421"],
             AutoNatMessages.GetCandidateAddresses(listening, observed, false).Select(a => a.ToString())
         );
         Assert.Equal(3, AutoNatMessages.GetCandidateAddresses(listening, observed, true).Count);
