@@ -100,13 +100,19 @@ public sealed record PeerOptions
     public PeerProfile Profile { get; init; } = PeerProfile.Full;
 
     /// <summary>
-    /// The multiaddrs (including <c>/p2p/…</c>) of relays through which other peers can reach this peer. This peer does not reserve relay slots while AutoNAT
-    /// reports that it is directly reachable.
+    /// The multiaddrs (including <c>/p2p/…</c>) of relays through which other peers can reach this peer. They take precedence over automatic relays. This peer
+    /// does not reserve relay slots while it is publicly reachable.
     /// </summary>
     public IReadOnlyList<Multiaddr> Relays { get; init; } = [];
 
-    /// <summary>The resource limits of the relay service in the <see cref="PeerProfile.Relay"/> profile.</summary>
+    /// <summary>The resource limits of the relay service.</summary>
     public RelayServiceOptions RelayService { get; init; } = new();
+
+    /// <summary>
+    /// The number of bytes per day that this peer relays for strangers over circuits without limits. If null, the budget is
+    /// <see cref="RelayServiceLimits.DailyBudget"/> for a peer that joins the network, and otherwise 0.
+    /// </summary>
+    public long? RelayBudget { get; init; }
 
     /// <summary>Whether to use multicast DNS to discover peers on the local network and announce this peer to them.</summary>
     public bool Mdns { get; init; }

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
@@ -40,6 +41,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         Libp2pSwitch connections,
         PeerOptions options,
         PeerIdentity identity,
+        IPeerDirectory? directory,
         Validators validators,
         TimeProvider time,
         ILoggerFactory loggers
@@ -71,7 +73,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             pubSub,
             new KademliaService(network, kademlia, time, store: new RoutingTableFile(options.DataDirectory), logger: loggers.CreateLogger<KademliaService>()),
             new RpcService(network, new RpcOptions { RootTraceMethods = TracedMethods }, time, loggers.CreateLogger<RpcService>()),
-            new PeerReachability(connections, options, identity.Keys, time, loggers)
+            new PeerReachability(connections, options, identity.Keys, directory, time, loggers)
         );
     }
 

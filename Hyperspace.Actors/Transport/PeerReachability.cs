@@ -1,8 +1,8 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.MulticastDns;
-using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
@@ -10,8 +10,7 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// Makes this peer reachable by other peers. AutoNAT determines whether other peers can dial this peer directly. If direct dials fail, other peers connect
-/// through relays. Multicast DNS announces this peer on the local network. If this peer runs with the Relay profile, it also relays connections for other
-/// peers.
+/// through relays. Multicast DNS announces this peer on the local network. A publicly reachable peer also relays connections for other peers.
 /// </summary>
 internal sealed class PeerReachability : IAsyncDisposable
 {
@@ -20,34 +19,24 @@ internal sealed class PeerReachability : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
     private readonly AutoNatClient _autoNat;
-    private readonly RelayReservationManager _reservations;
+    private readonly PeerRelays _relays;
     private MdnsDiscovery? _mdns;
 
     /// <summary>Registers the relay and AutoNAT protocols. No requests are sent before <see cref="Start"/> is called.</summary>
-    public PeerReachability(Libp2pSwitch network, PeerOptions options, KeyPair keys, TimeProvider time, ILoggerFactory loggers)
+    public PeerReachability(Libp2pSwitch network, PeerOptions options, KeyPair keys, IPeerDirectory? directory, TimeProvider time, ILoggerFactory loggers)
     {
         (_network, _options, _time, _loggers) = (network, options, time, loggers);
-        network.UseRelays(time, loggers.CreateLogger("Hyperspace.Libp2p.Relay"));
         if (options.Profile != PeerProfile.Light)
         {
             _ = new AutoNatServer(network, time: time, logger: loggers.CreateLogger<AutoNatServer>());
         }
 
-        if (options.Profile == PeerProfile.Relay)
-        {
-            Relay = new RelayService(network, keys, options.RelayService, time, loggers.CreateLogger<RelayService>());
-        }
-
-        _reservations = new RelayReservationManager(network, options.Relays, time, loggers.CreateLogger<RelayReservationManager>());
         _autoNat = new AutoNatClient(network, time: time, logger: loggers.CreateLogger<AutoNatClient>());
-        _autoNat.Changed += verdict => _reservations.SetEnabled(verdict != Reachability.Public);
+        _relays = new PeerRelays(network, options, keys, directory, _autoNat, time, loggers);
     }
 
     /// <summary>The AutoNAT client, which reports whether other peers can dial this peer.</summary>
     public AutoNatClient AutoNat => _autoNat;
-
-    /// <summary>The relay service, or null unless the peer has the Relay profile.</summary>
-    public RelayService? Relay { get; }
 
     /// <summary>Starts mDNS discovery, relay reservations and AutoNAT probes. Call this method once the network is listening.</summary>
     /// <exception cref="IOException">Multicast DNS is enabled, but this machine does not support multicast.</exception>
@@ -58,7 +47,7 @@ internal sealed class PeerReachability : IAsyncDisposable
             _mdns = MdnsDiscovery.Start(_network, time: _time, logger: _loggers.CreateLogger<MdnsDiscovery>());
         }
 
-        _reservations.SetEnabled(true);
+        _relays.Start();
         _autoNat.Start();
     }
 
@@ -66,6 +55,6 @@ internal sealed class PeerReachability : IAsyncDisposable
     {
         await (_mdns?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
         await _autoNat.DisposeAsync().ConfigureAwait(false);
-        await _reservations.DisposeAsync().ConfigureAwait(false);
+        await _relays.DisposeAsync().ConfigureAwait(false);
     }
 }

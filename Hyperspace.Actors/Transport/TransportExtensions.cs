@@ -60,6 +60,7 @@ public static class TransportExtensions
                 s.GetRequiredService<Libp2pSwitch>(),
                 s.GetRequiredService<PeerOptions>(),
                 s.GetRequiredService<PeerIdentity>(),
+                s.GetService<IPeerDirectory>(),
                 new NetworkProtocols.Validators(records(time), topics(time), CreateBlockCheck(s)),
                 time,
                 s.GetRequiredService<ILoggerFactory>()

@@ -12,8 +12,6 @@ namespace Hyperspace.Libp2p.Relay;
 /// </summary>
 internal sealed class CircuitListener : ITransportListener
 {
-    private const int MaxAddresses = 8;
-
     private readonly Channel<RawConnection> _circuits = Channel.CreateBounded<RawConnection>(RelayServiceLimits.MaxWaitingCircuits);
     private readonly PeerConnection _relay;
     private readonly Multiaddr? _dialed;
@@ -132,8 +130,8 @@ internal sealed class CircuitListener : ITransportListener
     private void SetReservation(RelayReservation reservation)
     {
         Reservation = reservation;
-        var dialed = _dialed is null ? [] : new[] { _dialed };
-        Multiaddr[] addresses = [.. dialed.Concat(reservation.Addresses).Distinct().Take(MaxAddresses).Select(a => Multiaddr.Parse($"{a}/p2p-circuit"))];
+        var reported = _relay.Inbound ? reservation.Addresses : reservation.Addresses.Append(_relay.RemoteAddress.WithPeer(_relay.RemotePeer));
+        Multiaddr[] addresses = [.. RelayAddresses.Select(_dialed, reported).Select(a => Multiaddr.Parse($"{a}/p2p-circuit"))];
         if (!addresses.SequenceEqual(Addresses))
         {
             Addresses = addresses;

@@ -18,6 +18,9 @@ internal enum CircuitEndReason
     Broken,
 }
 
+/// <summary>Waits until a number of bytes may be forwarded. Returns false if they may not be forwarded at all.</summary>
+internal delegate ValueTask<bool> CircuitMeter(int bytes, CancellationToken cancellationToken);
+
 /// <summary>
 /// Copies bytes between two streams in both directions. In each direction, the next read starts only after the previous write completes, so a slow receiver
 /// slows down the sender. All bytes up to the data limit are forwarded. If any further byte arrives, both streams are reset.
@@ -33,11 +36,12 @@ internal static class CircuitPipe
         RelayLimit limit,
         int bufferSize,
         TimeProvider time,
+        CircuitMeter? meter,
         CancellationToken cancellationToken
     )
     {
         using var lifetime = new TimedCancellation(limit.Duration > TimeSpan.Zero ? limit.Duration : Timeout.InfiniteTimeSpan, time, cancellationToken);
-        var ends = await Task.WhenAll(CopyAsync(a, b, limit.Bytes, bufferSize, lifetime), CopyAsync(b, a, limit.Bytes, bufferSize, lifetime))
+        var ends = await Task.WhenAll(CopyAsync(a, b, limit.Bytes, bufferSize, meter, lifetime), CopyAsync(b, a, limit.Bytes, bufferSize, meter, lifetime))
             .ConfigureAwait(false);
 
         // Prefer a limit as the reason. When one direction reaches a limit, the other direction only sees a reset.
@@ -46,7 +50,14 @@ internal static class CircuitPipe
             : Array.Find(ends, e => e != CircuitEndReason.Closed);
     }
 
-    private static async Task<CircuitEndReason> CopyAsync(IPeerStream from, IPeerStream to, ulong maxBytes, int bufferSize, TimedCancellation lifetime)
+    private static async Task<CircuitEndReason> CopyAsync(
+        IPeerStream from,
+        IPeerStream to,
+        ulong maxBytes,
+        int bufferSize,
+        CircuitMeter? meter,
+        TimedCancellation lifetime
+    )
     {
         var end = CircuitEndReason.Broken;
         var budget = new ByteBudget(maxBytes);
@@ -60,6 +71,11 @@ internal static class CircuitPipe
                 {
                     await to.CloseWriteAsync(lifetime.Token).ConfigureAwait(false);
                     return end = CircuitEndReason.Closed;
+                }
+
+                if (meter is not null && !await meter(read, lifetime.Token).ConfigureAwait(false))
+                {
+                    return end = CircuitEndReason.ByteLimit;
                 }
 
                 var allowed = budget.Take(read);

@@ -19,6 +19,7 @@ internal sealed class CircuitTransport : ITransport
     private readonly Libp2pSwitch _switch;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
+    private long _circuitCount;
 
     /// <summary>
     /// Creates the transport and registers the STOP protocol handler on <paramref name="peers"/>. Also pass the transport to
@@ -49,7 +50,9 @@ internal sealed class CircuitTransport : ITransport
 
         var relay = await ConnectToRelayAsync(circuit, cancellationToken).ConfigureAwait(false);
         var (stream, limit) = await RelayClient.ConnectAsync(relay, target, cancellationToken).ConfigureAwait(false);
-        return new RawConnection(new CircuitStream(stream), address.WithoutPeer(), limit.IsLimited);
+        var opened = new CircuitStream(stream);
+        _ = ProtectRelayAsync(circuit.Relay, opened, relay.ClosedToken);
+        return new RawConnection(opened, address.WithoutPeer(), limit.IsLimited);
     }
 
     /// <inheritdoc/>
@@ -165,7 +168,16 @@ internal sealed class CircuitTransport : ITransport
             }
         }
 
-        await circuit.Disposed.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await ProtectRelayAsync(stop.RemotePeer, circuit, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until a circuit closes. Until then, the connection to its relay is not trimmed, even if this peer holds no reservation there.</summary>
+    private async Task ProtectRelayAsync(PeerId relay, CircuitStream circuit, CancellationToken relayClosed)
+    {
+        var tag = $"relay-circuit-{Interlocked.Increment(ref _circuitCount)}";
+        _switch.Protect(relay, tag, true);
+        await circuit.Disposed.WaitAsync(relayClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _switch.Protect(relay, tag, false);
     }
 
     private static async Task<(RelayStatus Status, PeerId? Source, RelayLimit Limit)> ReadStopAsync(PeerStream stop, CancellationToken cancellationToken)

@@ -29,16 +29,17 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
     public RelayStatus Reserve(PeerId peer, string ip, DateTimeOffset now, out DateTimeOffset expires)
     {
         expires = default;
-        if (!_rateLimiter.TryTake(ip, now))
+        if (!options.IsMember(peer))
         {
-            return RelayStatus.ReservationRefused;
-        }
+            if (options.MembersOnly)
+            {
+                return RelayStatus.PermissionDenied;
+            }
 
-        DropExpired(now);
-        var others = _reservations.Count - (_reservations.ContainsKey(peer) ? 1 : 0);
-        if (others >= options.MaxReservations || _reservations.Count(r => r.Value.Ip == ip && r.Key != peer) >= options.MaxReservationsPerIp)
-        {
-            return RelayStatus.ReservationRefused;
+            if (!_rateLimiter.TryTake(ip, now) || !HasFreeSlot(peer, ip, now))
+            {
+                return RelayStatus.ReservationRefused;
+            }
         }
 
         // Truncate to whole seconds to match the voucher, so that the reservation never expires earlier than the voucher states.
@@ -61,12 +62,13 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
     public RelayStatus OpenCircuit(PeerId source, PeerId target, string ip, DateTimeOffset now, out Circuit? circuit)
     {
         circuit = null;
-        if (!_rateLimiter.TryTake(ip, now))
+        var (fromMember, toMember) = (options.IsMember(source), options.IsMember(target));
+        if (!fromMember && !_rateLimiter.TryTake(ip, now))
         {
             return RelayStatus.ResourceLimitExceeded;
         }
 
-        if (source == target)
+        if (source == target || (options.MembersOnly && !fromMember && !toMember))
         {
             return RelayStatus.PermissionDenied;
         }
@@ -76,10 +78,15 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
             return RelayStatus.NoReservation;
         }
 
+        // Strangers may use only half of the circuits that a member accepts, so that other members always get through.
+        var maxToTarget = toMember ? Math.Max(options.MaxCircuitsPerPeer, RelayServiceLimits.MaxCircuitsPerRelay / 2) : options.MaxCircuitsPerPeer;
         if (
-            CircuitCount >= options.MaxCircuits
-            || _circuitsFrom.GetValueOrDefault(source) >= options.MaxCircuitsPerPeer
-            || _circuitsTo.GetValueOrDefault(target) >= options.MaxCircuitsPerPeer
+            !fromMember
+            && (
+                (!toMember && CircuitCount >= options.MaxCircuits)
+                || _circuitsFrom.GetValueOrDefault(source) >= options.MaxCircuitsPerPeer
+                || _circuitsTo.GetValueOrDefault(target) >= maxToTarget
+            )
         )
         {
             return RelayStatus.ResourceLimitExceeded;
@@ -109,6 +116,13 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
         {
             counts.Remove(peer);
         }
+    }
+
+    private bool HasFreeSlot(PeerId peer, string ip, DateTimeOffset now)
+    {
+        DropExpired(now);
+        var others = _reservations.Count - (_reservations.ContainsKey(peer) ? 1 : 0);
+        return others < options.MaxReservations && _reservations.Count(r => r.Value.Ip == ip && r.Key != peer) < options.MaxReservationsPerIp;
     }
 
     private void DropExpired(DateTimeOffset now)

@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
@@ -6,109 +7,386 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Maintains a reservation at each configured relay, as long as reservations are enabled. If a relay is unreachable or refuses the reservation, the request is
-/// retried with exponential backoff.
+/// Maintains this peer's relay reservations, at the configured relays and at the best connected peers that offer to relay (<see cref="RelaySelection"/>). A
+/// relay that fails is replaced immediately and retried with exponential backoff. Releasing a reservation does not close the circuits through that relay.
 /// </summary>
 public sealed class RelayReservationManager : IAsyncDisposable
 {
+    private const string ProtectionTag = "relay-reservation";
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(5);
 
-    private readonly Lock _gate = new();
+    private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly CancellationTokenSource _stop = new();
     private readonly Libp2pSwitch _switch;
-    private readonly IReadOnlyList<Multiaddr> _relays;
+    private readonly RelayReservationOptions _options;
     private readonly TimeProvider _time;
+    private readonly Random _random;
     private readonly ILogger _logger;
-    private CancellationTokenSource? _enabled;
-    private Task _running = Task.CompletedTask;
 
-    /// <summary>Creates the manager. No reservations are requested until <see cref="SetEnabled"/> is called.</summary>
+    // Only the loop uses the entries, so they need no lock.
+    private readonly Dictionary<PeerId, Entry> _entries = [];
+    private string? _lastFailure;
+    private Task _running = Task.CompletedTask;
+    private int _wanted = RelayReservationLimits.Reservations;
+    private int _resetRequested;
+    private int _scanRequested = 1;
+
+    /// <summary>Creates the manager. No reservations are requested until <see cref="Start"/> is called.</summary>
     /// <param name="peers">The switch, which must have the relay transport (<see cref="RelayExtensions.UseRelays"/>).</param>
-    /// <param name="relays">The relay addresses, each with its <c>/p2p</c> component.</param>
+    /// <param name="options">The relays to use.</param>
     /// <param name="time">The time provider.</param>
+    /// <param name="random">The random source that spreads peers over relays of the same rank.</param>
     /// <param name="logger">The logger.</param>
     /// <exception cref="ArgumentException">A relay address has no peer id.</exception>
     public RelayReservationManager(
         Libp2pSwitch peers,
-        IReadOnlyList<Multiaddr> relays,
+        RelayReservationOptions options,
         TimeProvider? time = null,
+        Random? random = null,
         ILogger<RelayReservationManager>? logger = null
     )
     {
-        ArgumentNullException.ThrowIfNull(relays);
-        if (relays.FirstOrDefault(r => r.PeerId is null) is { } withoutPeerId)
-        {
-            throw new ArgumentException($"Relay address '{withoutPeerId}' has no peer id. Append /p2p/<peer id>.", nameof(relays));
-        }
-
+        ArgumentNullException.ThrowIfNull(options);
         _switch = peers;
-        _relays = relays;
+        _options = options;
         _time = time ?? TimeProvider.System;
+        _random = random ?? Random.Shared;
         _logger = logger ?? NullLogger<RelayReservationManager>.Instance;
+        foreach (var address in options.Relays)
+        {
+            var relay = address.PeerId ?? throw new ArgumentException($"Relay address '{address}' has no peer id. Append /p2p/<peer id>.", nameof(options));
+            _entries[relay] = new Entry(relay, 0) { Configured = [.. options.Relays.Where(a => a.PeerId == relay)] };
+        }
     }
 
-    /// <summary>Enables or disables the reservations. A publicly reachable peer does not need them.</summary>
-    public void SetEnabled(bool enabled)
+    /// <summary>Starts making reservations. Does nothing if no relay is configured and automatic reservations are disabled.</summary>
+    public void Start()
     {
-        lock (_gate)
+        if (_entries.Count > 0 || _options.Rank is not null)
         {
-            if (enabled && _enabled is null)
-            {
-                var stop = _enabled = new CancellationTokenSource();
-                var previous = _running;
-                _running = Task.Run(async () =>
-                {
-                    await previous.ConfigureAwait(false);
-                    await Task.WhenAll(_relays.Select(r => MaintainReservationAsync(r, stop.Token))).ConfigureAwait(false);
-                });
-            }
-            else if (!enabled)
-            {
-                _enabled?.Cancel();
-                _enabled = null;
-            }
+            _running = Task.Run(RunAsync);
         }
+    }
+
+    /// <summary>Reports how other peers can dial this peer. A peer that is public over IPv4 needs no relay. One that is public only over IPv6 needs one.</summary>
+    public void SetPublic(bool ipv4, bool ipv6)
+    {
+        Volatile.Write(
+            ref _wanted,
+            ipv4 ? 0
+                : ipv6 ? 1
+                : RelayReservationLimits.Reservations
+        );
+        Wake();
+    }
+
+    /// <summary>Discards the backoff of all relays and ranks them again. Call this when <see cref="RelayReservationOptions.Rank"/> may have changed.</summary>
+    public void Refresh()
+    {
+        Volatile.Write(ref _resetRequested, 1);
+        Wake();
     }
 
     /// <summary>Releases the reservations.</summary>
     public async ValueTask DisposeAsync()
     {
-        SetEnabled(false);
+        await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
     }
 
-    private async Task MaintainReservationAsync(Multiaddr relay, CancellationToken stop)
-    {
-        var backoff = InitialBackoff;
-        while (!stop.IsCancellationRequested)
-        {
-            try
-            {
-                var listener = await _switch.ListenAsync(Multiaddr.Parse($"{relay}/p2p-circuit"), stop).ConfigureAwait(false);
-                await using (listener.ConfigureAwait(false))
-                {
-                    _logger.LogInformation("Reservation acquired: this peer is reachable through relay {Relay}", relay);
-                    backoff = InitialBackoff;
-                    await WaitUntilEndedAsync((CircuitListener)listener, stop).ConfigureAwait(false);
-                }
-            }
-            catch (IOException e)
-            {
-                _logger.LogInformation("Reservation at relay {Relay} failed: {Reason}", relay, e.Message);
-            }
-            catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
-            {
-                return;
-            }
+    private void Wake() => _wake.Writer.TryWrite(true);
 
-            await Task.Delay(backoff, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+    private async Task RunAsync()
+    {
+        using var observing = _switch.Observe(new Observer(this));
+        using var ticks = _time.CreateTimer(_ => Wake(), null, CheckInterval, CheckInterval);
+        _switch.NetworkChanged += Refresh;
+        try
+        {
+            while (true)
+            {
+                await UpdateEntriesAsync().ConfigureAwait(false);
+                Reconcile();
+                await _wake.Reader.ReadAsync(_stop.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        {
+            await Task.WhenAll(_entries.Values.Select(EndAttemptAsync)).ConfigureAwait(false);
+        }
+        finally
+        {
+            _switch.NetworkChanged -= Refresh;
         }
     }
 
-    private static async Task WaitUntilEndedAsync(CircuitListener listener, CancellationToken stop)
+    private async Task UpdateEntriesAsync()
     {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(listener.Ended, stop);
-        await Task.Delay(Timeout.Infinite, linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (Interlocked.Exchange(ref _scanRequested, 0) == 1 && _options.Rank is not null)
+        {
+            foreach (var peer in _switch.ConnectedPeers.Where(p => !_entries.ContainsKey(p) && FindOffer(p) is not null))
+            {
+                _entries[peer] = new Entry(peer, _random.Next());
+            }
+        }
+
+        foreach (var entry in _entries.Values.Where(e => e.Attempt?.Result.IsCompleted == true))
+        {
+            await EndAttemptAsync(entry).ConfigureAwait(false);
+        }
+
+        if (Interlocked.Exchange(ref _resetRequested, 0) == 1)
+        {
+            foreach (var entry in _entries.Values)
+            {
+                (entry.RetryAt, entry.Backoff) = (default, TimeSpan.Zero);
+            }
+        }
+
+        // The latest relays are remembered, because all connections are lost when this machine sleeps or changes its address.
+        var disconnected = _entries
+            .Values.Where(e => e is { Configured: [], Attempt: null } && _switch.GetConnections(e.Relay).Count == 0)
+            .OrderByDescending(e => e.LastReservedAt)
+            .Where((e, index) => e.LastReservedAt == default || index >= RelayReservationLimits.MaxFormerRelays);
+        foreach (var entry in disconnected.ToArray())
+        {
+            _entries.Remove(entry.Relay);
+        }
+    }
+
+    private void Reconcile()
+    {
+        var (now, wanted) = (_time.GetUtcNow(), Volatile.Read(ref _wanted));
+        var candidates = _entries.Values.OrderBy(e => e.Order).Select(e => Describe(e, now, wanted)).OfType<RelayCandidate>().ToDictionary(c => c.Relay);
+        foreach (var entry in RelaySelection.Select(candidates.Values, wanted).Select(relay => _entries[relay]).Where(e => e.Attempt is null))
+        {
+            if (entry.Configured.Length > 0 || _entries.Values.Count(e => e is { Configured: [], Attempt: not null }) < RelayReservationLimits.MaxReservations)
+            {
+                StartAttempt(entry, now);
+            }
+        }
+
+        // Only a reservation that was granted can replace another one.
+        var retained = RelaySelection.Select(candidates.Values.Where(c => _entries[c.Relay].Attempt?.Listener is not null), wanted);
+        foreach (var entry in _entries.Values)
+        {
+            if (entry.Attempt is not { } attempt)
+            {
+                continue;
+            }
+
+            attempt.ReplacedAt = attempt.Listener is null || retained.Contains(entry.Relay) ? null : attempt.ReplacedAt ?? now;
+            if (
+                wanted == 0
+                || !candidates.TryGetValue(entry.Relay, out var candidate)
+                || now - attempt.ReplacedAt >= (candidate.State == RelayState.Doubtful ? TimeSpan.Zero : RelayReservationLimits.HandoverPeriod)
+            )
+            {
+                attempt.Release.Cancel();
+            }
+        }
+
+        Report(wanted, candidates.Values.Count(c => c.State == RelayState.Reserved), candidates.Values.Any(c => c.State == RelayState.Requested));
+    }
+
+    /// <summary>Returns a relay's current state, or null if the relay cannot be used now.</summary>
+    private RelayCandidate? Describe(Entry entry, DateTimeOffset now, int wanted)
+    {
+        var (connection, offer) = (_switch.FindDirectConnection(entry.Relay), FindOffer(entry.Relay));
+        if (entry.Attempt is null && now < entry.RetryAt)
+        {
+            return null;
+        }
+
+        if (entry.Configured.Length == 0 && (connection is null ? entry.LastReservedAt == default : offer is null))
+        {
+            return null;
+        }
+
+        var addresses = GetAddresses(offer, connection).Concat(entry.Configured).Where(a => _options.PrivateNetwork || RelayAddresses.IsGlobal(a)).ToArray();
+        var hasIPv4 = entry.Configured.Concat(addresses).Any(a => !RelayAddresses.IsIPv6(a));
+        if (entry.Configured.Length == 0 && ((connection is not null && addresses.Length == 0) || (wanted == 1 && !hasIPv4)))
+        {
+            return null;
+        }
+
+        entry.SilentSince = connection is { HasPendingProbe: true } && connection.LastReceivedAt == entry.LastReceivedAt ? entry.SilentSince ?? now : null;
+        entry.LastReceivedAt = connection?.LastReceivedAt ?? 0;
+        entry.Rank =
+            entry.Configured.Length > 0 ? RelayRank.Configured
+            : offer is null ? entry.Rank
+            : _options.Rank!(offer);
+        var state = entry.Attempt switch
+        {
+            _ when connection is null || now - entry.SilentSince >= RelayReservationLimits.ResponseTimeout => RelayState.Doubtful,
+            null => RelayState.Connected,
+            { Listener: not null } => RelayState.Reserved,
+            var attempt => now - attempt.StartedAt < RelayReservationLimits.ResponseTimeout ? RelayState.Requested : RelayState.Doubtful,
+        };
+        var host = connection is not null && PublicAddress.IsPublic(connection.RemoteAddress) ? IpGroup.From(connection.RemoteAddress) : null;
+        return new RelayCandidate(entry.Relay, entry.Rank, state, hasIPv4, host);
+    }
+
+    private static IEnumerable<Multiaddr> GetAddresses(PeerRecord? offer, PeerConnection? connection) =>
+        (offer?.Addresses ?? []).Concat(connection is { Inbound: false } ? [connection.RemoteAddress] : []).Where(a => !a.IsRelayed);
+
+    private PeerRecord? FindOffer(PeerId peer) => _switch.Find(peer) is { } record && record.Protocols.Contains(RelayMessages.HopProtocol) ? record : null;
+
+    private void StartAttempt(Entry entry, DateTimeOffset now)
+    {
+        // Without an address, an existing connection is used, or all known addresses are dialed one after the other.
+        var connection = _switch.FindDirectConnection(entry.Relay);
+        entry.Dialed = connection is { Inbound: false } && RelayAddresses.IsGlobal(connection.RemoteAddress) ? connection.RemoteAddress : entry.Dialed;
+        var address =
+            entry.Configured.Length > 0 ? entry.Configured[entry.Failures % entry.Configured.Length]
+            : connection is null && entry.Dialed is not null && entry.Failures % 2 == 0 ? entry.Dialed.WithPeer(entry.Relay)
+            : Multiaddr.Parse($"/p2p/{entry.Relay}");
+        var attempt = entry.Attempt = new Attempt(now, CancellationTokenSource.CreateLinkedTokenSource(_stop.Token));
+        _switch.Protect(entry.Relay, ProtectionTag, true);
+        attempt.Result = Task.Run(() => HoldAsync(entry.Relay, Multiaddr.Parse($"{address}/p2p-circuit"), attempt));
+        attempt.Result.ConfigureAwait(false).GetAwaiter().OnCompleted(Wake);
+    }
+
+    /// <summary>Makes a reservation and holds it until it ends. Returns the cause, or null if the reservation was released.</summary>
+    private async Task<string?> HoldAsync(PeerId relay, Multiaddr address, Attempt attempt)
+    {
+        var released = attempt.Release.Token;
+        try
+        {
+            var listener = (CircuitListener)await _switch.ListenAsync(address, released).ConfigureAwait(false);
+            await using (listener.ConfigureAwait(false))
+            {
+                if (listener.Addresses.Count == 0)
+                {
+                    return $"relay {relay} reported no usable address";
+                }
+
+                _logger.LogInformation("Reservation acquired: this peer is reachable through relay {Relay}", relay);
+                attempt.Listener = listener;
+                Wake();
+                using var ended = CancellationTokenSource.CreateLinkedTokenSource(listener.Ended, released);
+                await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            return released.IsCancellationRequested ? null : $"the reservation at relay {relay} was lost";
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            return released.IsCancellationRequested ? null : e.Message.TrimEnd('.');
+        }
+    }
+
+    private async Task EndAttemptAsync(Entry entry)
+    {
+        if (entry.Attempt is not { } attempt)
+        {
+            return;
+        }
+
+        var failure = await attempt.Result.ConfigureAwait(false);
+        var now = _time.GetUtcNow();
+        attempt.Release.Dispose();
+        entry.Attempt = null;
+        entry.LastReservedAt = attempt.Listener is null ? entry.LastReservedAt : now;
+        _switch.Protect(entry.Relay, ProtectionTag, false);
+        if (failure is null)
+        {
+            return;
+        }
+
+        // A relay that grants reservations and drops them again must back off like one that refuses them.
+        var wasStable = attempt.Listener is not null && now - attempt.StartedAt >= RelayReservationLimits.HandoverPeriod;
+        entry.Backoff = wasStable
+            ? TimeSpan.Zero
+            : TimeSpan.FromTicks(Math.Clamp(entry.Backoff.Ticks * 2, InitialBackoff.Ticks, RelayReservationLimits.MaxBackoff.Ticks));
+        entry.RetryAt = now + entry.Backoff;
+        entry.Failures = attempt.Listener is null ? entry.Failures + 1 : 0;
+        _lastFailure = failure;
+        _logger.Log(entry.Configured.Length > 0 ? LogLevel.Information : LogLevel.Debug, "Reservation at relay {Relay} failed: {Reason}", entry.Relay, failure);
+    }
+
+    private void Report(int wanted, int reserved, bool waiting)
+    {
+        if (wanted == 0)
+        {
+            _switch.Connectivity.Record(ConnectivityStep.Reservation, true, "not needed, because this peer is publicly reachable");
+        }
+        else if (reserved > 0)
+        {
+            _lastFailure = null;
+            _switch.Connectivity.Record(ConnectivityStep.Reservation, true, reserved == 1 ? "1 relay" : $"{reserved} relays");
+        }
+        else if (!waiting)
+        {
+            var cause = _lastFailure ?? (_entries.Values.Any(e => e.Attempt is not null) ? "no relay has responded" : "no connected peer offers a relay");
+            _switch.Connectivity.Record(ConnectivityStep.Reservation, false, cause);
+        }
+    }
+
+    private sealed class Entry(PeerId relay, int order)
+    {
+        public PeerId Relay => relay;
+
+        /// <summary>A random position among the relays of the same rank.</summary>
+        public int Order => order;
+
+        /// <summary>The addresses that the user specified, which are tried in turn. Empty for an automatic relay.</summary>
+        public Multiaddr[] Configured { get; init; } = [];
+
+        /// <summary>The address at which an automatic relay was last dialed successfully.</summary>
+        public Multiaddr? Dialed { get; set; }
+
+        public RelayRank Rank { get; set; } = RelayRank.Other;
+
+        public Attempt? Attempt { get; set; }
+
+        public int Failures { get; set; }
+
+        public TimeSpan Backoff { get; set; }
+
+        public DateTimeOffset RetryAt { get; set; }
+
+        public DateTimeOffset LastReservedAt { get; set; }
+
+        public long LastReceivedAt { get; set; }
+
+        public DateTimeOffset? SilentSince { get; set; }
+    }
+
+    private sealed class Attempt(DateTimeOffset startedAt, CancellationTokenSource release)
+    {
+        private volatile CircuitListener? _listener;
+
+        public DateTimeOffset StartedAt => startedAt;
+
+        public CancellationTokenSource Release => release;
+
+        public Task<string?> Result { get; set; } = Task.FromResult<string?>(null);
+
+        /// <summary>The listener, once the relay has granted the reservation.</summary>
+        public CircuitListener? Listener
+        {
+            get => _listener;
+            set => _listener = value;
+        }
+
+        public DateTimeOffset? ReplacedAt { get; set; }
+    }
+
+    private sealed class Observer(RelayReservationManager owner) : ISwitchObserver
+    {
+        public void PeerIdentified(PeerRecord peer) => PeerUpdated(peer);
+
+        public void PeerUpdated(PeerRecord peer)
+        {
+            if (peer.Protocols.Contains(RelayMessages.HopProtocol))
+            {
+                Volatile.Write(ref owner._scanRequested, 1);
+                owner.Wake();
+            }
+        }
+
+        public void PeerDisconnected(PeerId peer) { }
     }
 }

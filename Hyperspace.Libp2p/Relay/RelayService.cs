@@ -1,3 +1,4 @@
+using System.Net;
 using Google.Protobuf;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
@@ -20,6 +21,10 @@ public sealed class RelayService
     /// <summary>The number of streams that a peer may open for requests, in addition to the streams that carry its circuits.</summary>
     private const int MaxRequestStreams = 8;
 
+    // Connections that hold a reservation are trimmed after idle connections.
+    private const string ReservationTag = "relay-client";
+    private const int ReservationTagValue = 10;
+
     private static readonly string[] StopProtocolIds = [RelayMessages.StopProtocol];
 
     private readonly Lock _gate = new();
@@ -29,6 +34,7 @@ public sealed class RelayService
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly RelayAdmission _table;
+    private readonly RelayBudget _budget;
 
     /// <summary>Creates the service and registers the HOP protocol handler on <paramref name="peers"/>.</summary>
     /// <param name="peers">The switch.</param>
@@ -46,7 +52,8 @@ public sealed class RelayService
         _time = time ?? TimeProvider.System;
         _logger = logger ?? NullLogger<RelayService>.Instance;
         _table = new RelayAdmission(_options);
-        peers.Handle(RelayMessages.HopProtocol, ServeAsync, _options.MaxCircuitsPerPeer + MaxRequestStreams, runOnLimited: false);
+        _budget = new RelayBudget(_options.DailyBudget);
+        SetEnabled(true);
     }
 
     /// <summary>The number of active reservations.</summary>
@@ -73,6 +80,20 @@ public sealed class RelayService
         }
     }
 
+    /// <summary>Starts or stops offering the HOP protocol, and notifies connected peers. Open circuits are not affected.</summary>
+    public void SetEnabled(bool enabled)
+    {
+        if (enabled)
+        {
+            var maxCircuits = Math.Max(_options.MaxCircuitsPerPeer, RelayServiceLimits.MaxCircuitsPerRelay);
+            _switch.Handle(RelayMessages.HopProtocol, ServeAsync, maxCircuits + MaxRequestStreams, runOnLimited: false);
+        }
+        else
+        {
+            _switch.Unhandle(RelayMessages.HopProtocol);
+        }
+    }
+
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         var hop = (PeerStream)stream;
@@ -91,7 +112,7 @@ public sealed class RelayService
         }
 
         // The IP group is null only for a relayed connection.
-        var ip = IpGroup.From(hop.Connection.RemoteAddress)?.ToString();
+        var ip = IpGroup.From(hop.Connection.RemoteAddress);
         switch (request)
         {
             case { HasType: false }:
@@ -112,7 +133,7 @@ public sealed class RelayService
         }
     }
 
-    private HopMessage Reserve(PeerConnection connection, string ip)
+    private HopMessage Reserve(PeerConnection connection, IPAddress ip)
     {
         var peer = connection.RemotePeer;
         RelayStatus status;
@@ -121,7 +142,7 @@ public sealed class RelayService
         lock (_gate)
         {
             watched = _table.HasReservation(peer, _time.GetUtcNow());
-            status = _table.Reserve(peer, ip, _time.GetUtcNow(), out expires);
+            status = _table.Reserve(peer, ip.ToString(), _time.GetUtcNow(), out expires);
         }
 
         if (status != RelayStatus.Ok)
@@ -130,12 +151,14 @@ public sealed class RelayService
             return RelayMessages.CreateHopStatus(status);
         }
 
+        _switch.Tag(peer, ReservationTag, ReservationTagValue);
+        _switch.Protect(peer, ReservationTag, _options.IsMember(peer));
         if (!watched)
         {
             ReleaseReservationOnDisconnect(connection);
         }
 
-        var response = RelayMessages.CreateHopStatus(RelayStatus.Ok, _options.CircuitLimit);
+        var response = RelayMessages.CreateHopStatus(RelayStatus.Ok, GetLimit(_options.IsMember(peer), ip));
         response.Reservation = new Reservation
         {
             Expire = (ulong)expires.ToUnixTimeSeconds(),
@@ -144,6 +167,7 @@ public sealed class RelayService
         response.Reservation.Addrs.AddRange(
             _switch
                 .ListenAddresses.Where(a => !a.IsRelayed)
+                .OrderByDescending(RelayAddresses.IsGlobal)
                 .Take(MaxReservationAddresses)
                 .Select(a => ByteString.CopyFrom(a.WithPeer(_switch.LocalPeer).Bytes.Span))
         );
@@ -165,11 +189,14 @@ public sealed class RelayService
                 {
                     _table.RemoveReservation(connection.RemotePeer);
                 }
+
+                _switch.Tag(connection.RemotePeer, ReservationTag, 0);
+                _switch.Protect(connection.RemotePeer, ReservationTag, false);
             },
             null
         );
 
-    private async Task ConnectAsync(PeerStream hop, HopMessage request, string ip, CancellationToken cancellationToken)
+    private async Task ConnectAsync(PeerStream hop, HopMessage request, IPAddress ip, CancellationToken cancellationToken)
     {
         if (RelayMessages.ParsePeerId(request.Peer) is not { } target)
         {
@@ -181,7 +208,7 @@ public sealed class RelayService
         Circuit? circuit;
         lock (_gate)
         {
-            status = _table.OpenCircuit(hop.RemotePeer, target, ip, _time.GetUtcNow(), out circuit);
+            status = _table.OpenCircuit(hop.RemotePeer, target, ip.ToString(), _time.GetUtcNow(), out circuit);
         }
 
         if (circuit is null)
@@ -193,7 +220,7 @@ public sealed class RelayService
 
         try
         {
-            await RelayCircuitAsync(hop, circuit, cancellationToken).ConfigureAwait(false);
+            await RelayCircuitAsync(hop, circuit, ip, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -204,9 +231,10 @@ public sealed class RelayService
         }
     }
 
-    private async Task RelayCircuitAsync(PeerStream hop, Circuit circuit, CancellationToken cancellationToken)
+    private async Task RelayCircuitAsync(PeerStream hop, Circuit circuit, IPAddress ip, CancellationToken cancellationToken)
     {
-        await using var stop = await OpenStopAsync(circuit, cancellationToken).ConfigureAwait(false);
+        var limit = GetLimit(InvolvesMember(circuit), ip);
+        await using var stop = await OpenStopAsync(circuit, limit, cancellationToken).ConfigureAwait(false);
         if (stop is null)
         {
             await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.ConnectionFailed), cancellationToken).ConfigureAwait(false);
@@ -215,7 +243,7 @@ public sealed class RelayService
 
         try
         {
-            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.Ok, _options.CircuitLimit), cancellationToken).ConfigureAwait(false);
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.Ok, limit), cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -223,15 +251,48 @@ public sealed class RelayService
             throw;
         }
 
-        var end = await CircuitPipe.RunAsync(hop, stop, _options.CircuitLimit, _options.BufferSize, _time, cancellationToken).ConfigureAwait(false);
+        CircuitMeter meter = (bytes, token) => MeterAsync(circuit, ip, limit, bytes, token);
+        var end = await CircuitPipe.RunAsync(hop, stop, limit, _options.BufferSize, _time, meter, cancellationToken).ConfigureAwait(false);
         _logger.LogDebug("Circuit from {Source} to {Target} ended: {End}", circuit.Source, circuit.Target, end);
+    }
+
+    private bool InvolvesMember(Circuit circuit) => _options.IsMember(circuit.Source) || _options.IsMember(circuit.Target);
+
+    private RelayLimit GetLimit(bool involvesMember, IPAddress source)
+    {
+        lock (_gate)
+        {
+            return involvesMember || _budget.CanOpen(source, _time.GetUtcNow()) ? default : _options.CircuitLimit;
+        }
+    }
+
+    private async ValueTask<bool> MeterAsync(Circuit circuit, IPAddress source, RelayLimit limit, int bytes, CancellationToken cancellationToken)
+    {
+        // Membership is checked for each buffer, so that a removed member does not retain a free circuit.
+        if (InvolvesMember(circuit))
+        {
+            return true;
+        }
+
+        TimeSpan? delay;
+        lock (_gate)
+        {
+            delay =
+                _options.MembersOnly ? null
+                : limit != _options.CircuitLimit ? _budget.Charge(source, bytes, _time.GetUtcNow())
+                : limit.IsLimited && _options.DailyBudget > 0 ? _budget.Pace(bytes, _time.GetUtcNow())
+                : TimeSpan.Zero;
+        }
+
+        await Task.Delay(delay ?? TimeSpan.Zero, _time, cancellationToken).ConfigureAwait(false);
+        return delay is not null;
     }
 
     /// <summary>
     /// Opens a STOP stream to the target over an existing direct connection. Returns null if there is no such connection or the target does not accept the
     /// circuit.
     /// </summary>
-    private async Task<PeerStream?> OpenStopAsync(Circuit circuit, CancellationToken cancellationToken)
+    private async Task<PeerStream?> OpenStopAsync(Circuit circuit, RelayLimit limit, CancellationToken cancellationToken)
     {
         if (_switch.FindDirectConnection(circuit.Target) is not { } connection)
         {
@@ -247,7 +308,7 @@ public sealed class RelayService
             {
                 Type = StopMessage.Types.Type.Connect,
                 Peer = new Peer { Id = ByteString.CopyFrom(circuit.Source.Bytes.Span) },
-                Limit = _options.CircuitLimit.ToWire(),
+                Limit = limit.ToWire(),
             };
             await RelayMessages.WriteAsync(stop, request, timeout.Token).ConfigureAwait(false);
             var response = await RelayMessages.ReadAsync(stop, StopMessage.Parser, timeout.Token).ConfigureAwait(false);

@@ -1,9 +1,6 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>
-/// Resource limits for the relay service. The defaults suit a public relay. They allow enough traffic for peers to find each other, but not enough to transfer
-/// files.
-/// </summary>
+/// <summary>Resource limits for the relay service.</summary>
 public static class RelayServiceLimits
 {
     /// <summary>The lifetime of a reservation that is not refreshed. Matches go-libp2p.</summary>
@@ -26,6 +23,18 @@ public static class RelayServiceLimits
 
     /// <summary>The maximum number of bytes that a circuit carries in each direction. Matches go-libp2p.</summary>
     public const ulong MaxCircuitBytes = 128 * 1024;
+
+    /// <summary>The default number of bytes per day that a publicly reachable peer forwards for strangers over circuits without limits.</summary>
+    public const long DailyBudget = 2_000_000_000;
+
+    /// <summary>The number of shares in the daily budget. One IP address (IPv6: one /48) may spend one share.</summary>
+    public const int BudgetShares = 8;
+
+    /// <summary>The maximum number of bytes per second that a relay with a budget forwards for all strangers. This value is also the burst size.</summary>
+    public const int BytesPerSecond = 2_000_000;
+
+    /// <summary>The maximum number of bytes per second that are charged to one IP address (IPv6: one /48). This value is also the burst size.</summary>
+    public const int BytesPerSecondPerIp = 1_000_000;
 
     /// <summary>The maximum number of reservation and circuit requests per minute from one IP address, on average. This value is also the burst size.</summary>
     public const int RequestsPerMinutePerIp = 60;

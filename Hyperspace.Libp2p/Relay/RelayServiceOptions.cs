@@ -1,8 +1,6 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>
-/// Options for the relay service. The defaults suit a public relay. They allow enough traffic for peers to find each other, but not enough to transfer files.
-/// </summary>
+/// <summary>Options for the relay service. The defaults match go-libp2p: enough traffic for peers to find each other, but not to transfer files.</summary>
 public sealed record RelayServiceOptions
 {
     /// <inheritdoc cref="RelayServiceLimits.ReservationTtl"/>
@@ -20,8 +18,20 @@ public sealed record RelayServiceOptions
     /// <inheritdoc cref="RelayServiceLimits.MaxCircuitsPerPeer"/>
     public int MaxCircuitsPerPeer { get; init; } = RelayServiceLimits.MaxCircuitsPerPeer;
 
-    /// <summary>The duration and data limits of each circuit.</summary>
+    /// <summary>The duration and data limits of each circuit that involves no member and is not covered by <see cref="DailyBudget"/>.</summary>
     public RelayLimit CircuitLimit { get; init; } = new(RelayServiceLimits.MaxCircuitDuration, RelayServiceLimits.MaxCircuitBytes);
+
+    /// <summary>The number of bytes per day that are forwarded for strangers over circuits without limits (default: 0).</summary>
+    public long DailyBudget { get; init; }
+
+    /// <summary>
+    /// Returns whether a peer is a member (default: no peer is). The limits on reservations and requests do not apply to members, and circuits from or to a
+    /// member are not limited, paced or charged.
+    /// </summary>
+    public Func<PeerId, bool> IsMember { get; init; } = _ => false;
+
+    /// <summary>Whether only members can make reservations (default: false).</summary>
+    public bool MembersOnly { get; init; }
 
     /// <inheritdoc cref="RelayServiceLimits.RequestsPerMinutePerIp"/>
     public int RequestsPerMinutePerIp { get; init; } = RelayServiceLimits.RequestsPerMinutePerIp;

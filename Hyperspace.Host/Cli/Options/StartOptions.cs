@@ -67,7 +67,7 @@ internal sealed class StartOptions
     private readonly Option<string[]> _relay = new("--relay")
     {
         Description =
-            "The multiaddr of a relay, including /p2p/…, for peers that cannot dial this peer directly. Can be repeated (default: none). "
+            "The multiaddr of a relay, including /p2p/…, for peers that cannot dial this peer directly. Can be repeated (default: automatic). "
             + "[env: HYPERSPACE_RELAY, comma-separated]",
     };
 
@@ -158,6 +158,7 @@ internal sealed class StartOptions
             _profile,
             _relay,
             _mdns,
+            _relayLimits.Budget,
             _relayLimits.Reservations,
             _relayLimits.ReservationsPerIp,
             _relayLimits.Circuits,
@@ -207,6 +208,7 @@ internal sealed class StartOptions
             Profile = ParseProfile(Settings.Resolve(parsed, _profile, "PROFILE", "full")),
             Relays = ParseAddressesWithPeerIds(Settings.Resolve(parsed, _relay, "RELAY", "")),
             RelayService = _relayLimits.Read(parsed),
+            RelayBudget = _relayLimits.ReadBudget(parsed),
             Mdns = Settings.IsSet(parsed, _mdns),
             Pay = _pay.Read(parsed),
             LocalTools = _localTools.Read(parsed),

@@ -15,7 +15,7 @@ public class CircuitPipeTests
     {
         var (a, left) = InMemoryStream.Pair(PeerOf(1), PeerOf(2), "hop");
         var (b, right) = InMemoryStream.Pair(PeerOf(3), PeerOf(2), "stop");
-        var running = CircuitPipe.RunAsync(left, right, new RelayLimit(default, (ulong)limit), 777, TimeProvider.System, CancellationToken.None);
+        var running = CircuitPipe.RunAsync(left, right, new RelayLimit(default, (ulong)limit), 777, TimeProvider.System, null, CancellationToken.None);
         var data = new byte[sent];
         new Random(sent).NextBytes(data);
         var writing = WriteAsync(a, data);
@@ -33,7 +33,7 @@ public class CircuitPipeTests
         var time = new FakeTimeProvider();
         var (a, left) = InMemoryStream.Pair(PeerOf(1), PeerOf(2), "hop");
         var (_, right) = InMemoryStream.Pair(PeerOf(3), PeerOf(2), "stop");
-        var running = CircuitPipe.RunAsync(left, right, new RelayLimit(TimeSpan.FromMinutes(2), 0), 1024, time, CancellationToken.None);
+        var running = CircuitPipe.RunAsync(left, right, new RelayLimit(TimeSpan.FromMinutes(2), 0), 1024, time, null, CancellationToken.None);
         var writing = WriteAsync(a, new byte[10_000_000]);
         time.Advance(TimeSpan.FromMinutes(1));
         Assert.False(running.IsCompleted);

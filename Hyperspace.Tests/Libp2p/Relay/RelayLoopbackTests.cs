@@ -158,15 +158,15 @@ public class RelayLoopbackTests
     {
         var (first, service) = await RelayPeer.StartRelayAsync();
         await using var peer = await RelayPeer.StartAsync();
-        await using var keeper = new RelayReservationManager(peer.Switch, [first.Address]);
-        keeper.SetEnabled(true);
+        await using var keeper = new RelayReservationManager(peer.Switch, new RelayReservationOptions { Relays = [first.Address] });
+        keeper.Start();
         await Eventually.TrueAsync(() => service.ReservationCount == 1);
         await first.Switch.DisconnectAsync(peer.PeerId);
         await Eventually.TrueAsync(() => service.ReservationCount == 0);
         await Eventually.TrueAsync(() => service.ReservationCount == 1 && peer.Switch.ListenAddresses.Count == 1);
-        keeper.SetEnabled(false);
+        keeper.SetPublic(ipv4: true, ipv6: false);
         await Eventually.TrueAsync(() => peer.Switch.ListenAddresses.Count == 0);
-        keeper.SetEnabled(true);
+        keeper.SetPublic(ipv4: false, ipv6: false);
         await Eventually.TrueAsync(() => peer.Switch.ListenAddresses.Count == 1);
         await first.DisposeAsync();
         await Eventually.TrueAsync(() => peer.Switch.ListenAddresses.Count == 0);

@@ -1,0 +1,89 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.AutoNat;
+using Hyperspace.Libp2p.Keys;
+using Hyperspace.Libp2p.Relay;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Transport;
+
+/// <summary>
+/// Decides whether this peer uses relays or is one. A peer that is not publicly reachable holds reservations. A publicly reachable full peer that joins the
+/// network relays for other peers. A peer with the Relay profile always relays.
+/// </summary>
+internal sealed class PeerRelays : IAsyncDisposable
+{
+    private readonly IPeerDirectory? _directory;
+    private readonly RelayReservationManager _reservations;
+
+    public PeerRelays(
+        Libp2pSwitch network,
+        PeerOptions options,
+        KeyPair keys,
+        IPeerDirectory? directory,
+        AutoNatClient autoNat,
+        TimeProvider time,
+        ILoggerFactory loggers
+    )
+    {
+        _directory = directory;
+        network.UseRelays(time, loggers.CreateLogger("Hyperspace.Libp2p.Relay"));
+        _reservations = new RelayReservationManager(
+            network,
+            new RelayReservationOptions { Relays = options.Relays, Rank = options.JoinsNetwork ? peer => Rank(directory, peer) : null },
+            time,
+            logger: loggers.CreateLogger<RelayReservationManager>()
+        );
+        autoNat.Changed += _ => _reservations.SetPublic(autoNat.IPv4 == Reachability.Public, autoNat.IPv6 == Reachability.Public);
+        if (GetServiceOptions(options, directory) is not { } serviceOptions)
+        {
+            return;
+        }
+
+        var service = new RelayService(network, keys, serviceOptions, time, loggers.CreateLogger<RelayService>());
+        if (options.Profile != PeerProfile.Relay)
+        {
+            service.SetEnabled(false);
+            autoNat.Changed += verdict => service.SetEnabled(verdict == Reachability.Public);
+        }
+    }
+
+    /// <summary>Returns the options of the relay service, or null if this peer never relays.</summary>
+    public static RelayServiceOptions? GetServiceOptions(PeerOptions options, IPeerDirectory? directory) =>
+        options.Profile == PeerProfile.Relay || (options.Profile == PeerProfile.Full && options.JoinsNetwork)
+            ? options.RelayService with
+            {
+                DailyBudget = options.RelayBudget ?? (options.JoinsNetwork ? RelayServiceLimits.DailyBudget : 0),
+                IsMember = peer => IsMember(directory, peer),
+                MembersOnly = options.RelayService.MembersOnly || options.Network == NetworkMode.Circles,
+            }
+            : null;
+
+    /// <summary>Ranks circle members first, then other Hyperspace peers, and then IPFS nodes.</summary>
+    public static RelayRank Rank(IPeerDirectory? directory, PeerRecord relay) =>
+        IsMember(directory, relay.Peer) ? RelayRank.Trusted
+        : relay.Protocols.Contains(RpcService.ProtocolId) ? RelayRank.Preferred
+        : RelayRank.Other;
+
+    public void Start()
+    {
+        // A relay that refused this peer may accept it as a new member.
+        _directory?.Changed += _reservations.Refresh;
+        _reservations.Start();
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _directory?.Changed -= _reservations.Refresh;
+        return _reservations.DisposeAsync();
+    }
+
+    private static bool IsMember(IPeerDirectory? directory, PeerId peer)
+    {
+        var id = peer.ToString();
+        return directory is not null && directory.IsTrusted(id) && directory.Circles.Any(circle => circle.Members.Contains(id));
+    }
+}
