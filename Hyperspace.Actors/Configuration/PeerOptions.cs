@@ -48,6 +48,10 @@ public sealed record PeerOptions
     /// <summary>The default port on which a peer listens for other peers.</summary>
     public const int DefaultPort = 7421;
 
+    /// <summary>Returns the comma-separated multiaddrs that listen on all interfaces: IPv4, and IPv6 unless the operating system lacks it.</summary>
+    public static string GetWildcardListen(int port) =>
+        System.Net.Sockets.Socket.OSSupportsIPv6 ? $"/ip4/0.0.0.0/tcp/{port},/ip6/::/tcp/{port}" : $"/ip4/0.0.0.0/tcp/{port}";
+
     /// <summary>The default port of the local API.</summary>
     public const int DefaultApiPort = 7420;
 

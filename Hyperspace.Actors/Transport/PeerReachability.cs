@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p.AutoNat;
+using Hyperspace.Libp2p.HolePunch;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.MulticastDns;
 using Hyperspace.Libp2p.Switch;
@@ -18,6 +19,7 @@ internal sealed class PeerReachability : IAsyncDisposable
     private readonly PeerOptions _options;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
+    private readonly HolePunchService? _holePunch;
     private readonly AutoNatClient _autoNat;
     private readonly PeerRelays _relays;
     private MdnsDiscovery? _mdns;
@@ -26,6 +28,7 @@ internal sealed class PeerReachability : IAsyncDisposable
     public PeerReachability(Libp2pSwitch network, PeerOptions options, KeyPair keys, IPeerDirectory? directory, TimeProvider time, ILoggerFactory loggers)
     {
         (_network, _options, _time, _loggers) = (network, options, time, loggers);
+        _holePunch = options.IsLoopbackOnly ? null : new HolePunchService(network, time, loggers.CreateLogger<HolePunchService>());
         if (options.Profile != PeerProfile.Light)
         {
             _ = new AutoNatServer(network, time: time, logger: loggers.CreateLogger<AutoNatServer>());
@@ -56,5 +59,6 @@ internal sealed class PeerReachability : IAsyncDisposable
         await (_mdns?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
         await _autoNat.DisposeAsync().ConfigureAwait(false);
         await _relays.DisposeAsync().ConfigureAwait(false);
+        await (_holePunch?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
     }
 }

@@ -21,6 +21,7 @@ public static class Targets
         RpcTarget.Create(),
         WebSocketTarget.Create(),
         RelayTarget.Create(),
+        HolePunchTarget.Create(),
         AutoNatTarget.Create(),
         MulticastDnsTarget.Create(),
     ];

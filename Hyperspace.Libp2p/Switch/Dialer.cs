@@ -1,4 +1,5 @@
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Noise;
 using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Libp2p.Switch;
@@ -10,9 +11,15 @@ namespace Hyperspace.Libp2p.Switch;
 /// <param name="options">The switch options.</param>
 /// <param name="transportFor">Returns the transport that can dial an address, or null.</param>
 /// <param name="upgrader">Upgrades dialed connections.</param>
+/// <param name="mayPunch">Returns whether a hole punch with a peer may follow.</param>
 /// <param name="stopped">A token that is canceled when the switch shuts down.</param>
-internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?> transportFor, ConnectionUpgrader upgrader, CancellationToken stopped)
-    : IDisposable
+internal sealed class Dialer(
+    SwitchOptions options,
+    Func<Multiaddr, ITransport?> transportFor,
+    ConnectionUpgrader upgrader,
+    Func<PeerId, bool> mayPunch,
+    CancellationToken stopped
+) : IDisposable
 {
     private readonly SemaphoreSlim _slots = new(options.MaxDials);
 
@@ -121,7 +128,9 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         var started = options.TimeProvider.GetTimestamp();
         try
         {
-            var upgraded = await ConnectAsync(address, expected, cancellationToken).ConfigureAwait(false);
+            // Routers remember an unanswered SYN from the listen port, and then drop the packets of a hole punch between the same ports.
+            var fromListenPort = Failures.Find(address) is null && (expected is null || !mayPunch(expected));
+            var upgraded = await ConnectAsync(address, expected, fromListenPort, cancellationToken).ConfigureAwait(false);
             Libp2pTelemetry.Dials.Record(options.TimeProvider.GetElapsedTime(started).TotalSeconds);
             return upgraded;
         }
@@ -135,7 +144,7 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         }
     }
 
-    private async Task<UpgradedConnection> ConnectAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
+    private async Task<UpgradedConnection> ConnectAsync(Multiaddr address, PeerId? expected, bool fromListenPort, CancellationToken cancellationToken)
     {
         var transport = transportFor(address)
             ?? throw new IOException(
@@ -145,13 +154,26 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         RawConnection raw;
         try
         {
-            raw = await transport.DialAsync(expected is null ? address : address.WithPeer(expected), timeout.Token).ConfigureAwait(false);
+            raw = transport is TcpTransport tcp
+                ? await tcp.DialAsync(address, fromListenPort, timeout.Token).ConfigureAwait(false)
+                : await transport.DialAsync(expected is null ? address : address.WithPeer(expected), timeout.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (timeout.TimedOut && !cancellationToken.IsCancellationRequested)
         {
             throw new DialTimeoutException($"The connection to {address} timed out after {options.ConnectTimeout.TotalSeconds} s.");
         }
 
-        return await upgrader.UpgradeAsync(raw, inbound: false, expected, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await upgrader.UpgradeAsync(raw, inbound: false, expected, cancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException e) when (e is not (DialTimeoutException or NoiseException { ActualPeer: not null }) && LeftFromListenPort(transport, raw))
+        {
+            // Two peers that dial each other from their listen ports can get one connection on which both act as the client.
+            return await ConnectAsync(address, expected, fromListenPort: false, cancellationToken).ConfigureAwait(false);
+        }
     }
+
+    private static bool LeftFromListenPort(ITransport transport, RawConnection raw) =>
+        transport is TcpTransport tcp && raw.Endpoints is { Local: var local } && local.Port == tcp.FindListenPort(local.AddressFamily);
 }

@@ -32,6 +32,7 @@ public sealed partial class Libp2pSwitch
     private void OnIdentifyReceived(PeerConnection connection, IdentifyMessage message)
     {
         connection.Clock = ReadRemoteClock(message) ?? connection.Clock;
+        RecordObservedAddress(connection, message.ObservedAddress);
         var (record, changed) = _store.ApplyIdentify(connection.RemotePeer, message);
         _observers.OnIdentified(record, connection.Limited ? 0 : _connections.GetEpoch(connection.RemotePeer), changed);
         ConnectionIdentified?.Invoke(connection, message);

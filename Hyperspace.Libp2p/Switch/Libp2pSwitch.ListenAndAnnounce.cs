@@ -180,7 +180,11 @@ public sealed partial class Libp2pSwitch
     {
         try
         {
-            _ = AddConnection(await _upgrader.UpgradeAsync(raw, inbound: true, null, _stopped).ConfigureAwait(false));
+            // A hole punch assigns the roles, whichever socket the connection arrives at.
+            var upgrade = FindPunchServer?.Invoke(raw.RemoteAddress) is { } server
+                ? _upgrader.UpgradeAsync(raw with { Endpoints = null }, inbound: false, server, _stopped)
+                : _upgrader.UpgradeAsync(raw, inbound: true, null, _stopped);
+            _ = AddConnection(await upgrade.ConfigureAwait(false));
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {

@@ -33,7 +33,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationToken _stopped;
     private readonly Lock _gate = new();
-    private ITransport[] _transports = [new TcpTransport(), new WebSocketTransport()];
+    private readonly TcpTransport _tcp;
+    private ITransport[] _transports;
     private int _disposed;
 
     /// <summary>Creates the switch. Listening does not start until <see cref="StartAsync"/> is called.</summary>
@@ -42,6 +43,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _stopped = _stopping.Token;
+        _tcp = new TcpTransport(options.IsPublic);
+        _transports = [_tcp, new WebSocketTransport()];
         _logger = options.LoggerFactory.CreateLogger("Hyperspace.Libp2p.Switch");
         LocalPeer = options.KeyPair.PeerId;
         _connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
@@ -56,7 +59,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         );
         _handlers = new ProtocolHandlers(options.NegotiationTimeout, options.TimeProvider, _logger);
         _upgrader = new ConnectionUpgrader(options);
-        _dialer = new Dialer(options, FindDialTransport, _upgrader, _stopped);
+        _dialer = new Dialer(options, FindDialTransport, _upgrader, IsBehindRelay, _stopped);
         _inboundLimiter = new InboundConnectionLimiter(
             new InboundLimits(options.InboundUpgradesPerSecond, options.MaxInboundUpgrades),
             new InboundLimits(options.InboundUpgradesPerSecondPerIp, options.MaxInboundUpgradesPerIp),

@@ -1,6 +1,7 @@
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Multistream;
 using Hyperspace.Libp2p.Noise;
+using Hyperspace.Libp2p.Transports;
 using Hyperspace.Libp2p.Yamux;
 using Microsoft.Extensions.Logging;
 
@@ -22,7 +23,11 @@ internal sealed record UpgradedConnection(
     bool Inbound,
     bool EarlyMuxer,
     bool Limited
-);
+)
+{
+    /// <inheritdoc cref="RawConnection.Endpoints"/>
+    public TcpEndpoints? Endpoints { get; init; }
+}
 
 /// <summary>
 /// A connection to a peer. One loop reads from the socket and passes the bytes to the Yamux session. Another loop sends the outgoing frames. Frames that are
@@ -82,6 +87,12 @@ internal sealed partial class PeerConnection
     public Multiaddr RemoteAddress => _upgraded.RemoteAddress;
 
     public bool Inbound => _upgraded.Inbound;
+
+    /// <inheritdoc cref="RawConnection.Endpoints"/>
+    public TcpEndpoints? Endpoints => _upgraded.Endpoints;
+
+    /// <summary>Whether the remote peer has reported this peer's address on this connection. Set by the switch.</summary>
+    public bool HasReportedAddress { get; set; }
 
     public bool EarlyMuxer => _upgraded.EarlyMuxer;
 

@@ -111,6 +111,12 @@ public static class SwitchLimits
     /// <summary>The maximum number of addresses read from an Identify message. Further addresses are ignored.</summary>
     public const int MaxIdentifyAddresses = 64;
 
+    /// <summary>The maximum number of stored reports of this peer's external address, per IP version. Each observer network has one report.</summary>
+    public const int MaxAddressObservers = 16;
+
+    /// <summary>The maximum number of times per minute that a new external IP address counts as a network change.</summary>
+    public const int ExternalAddressChangesPerMinute = 3;
+
     /// <summary>The maximum number of protocols read from an Identify message. Further protocols are ignored.</summary>
     public const int MaxIdentifyProtocols = 256;
 

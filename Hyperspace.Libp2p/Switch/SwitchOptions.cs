@@ -129,4 +129,7 @@ public sealed record SwitchOptions
 
     /// <summary>Whether to negotiate the muxer in the Noise handshake, which saves a round trip.</summary>
     public bool EarlyMuxer { get; init; } = true;
+
+    /// <summary>Returns whether NAT traversal treats an IP address as public. Tests replace it to run on loopback.</summary>
+    internal Func<IPAddress, bool> IsPublic { get; init; } = PublicAddress.IsPublic;
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Transports;
@@ -14,7 +15,13 @@ internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, boo
     /// to the upgrade timeout, so a slow client does not block the listener.
     /// </summary>
     public Func<CancellationToken, Task<Stream>>? Handshake { get; init; }
+
+    /// <summary>The socket's endpoints, or null unless this is a plain TCP connection whose remote peer may report this peer's external address.</summary>
+    public TcpEndpoints? Endpoints { get; init; }
 }
+
+/// <summary>The local and remote endpoints of a TCP connection.</summary>
+internal sealed record TcpEndpoints(IPEndPoint Local, IPEndPoint Remote);
 
 /// <summary>Accepts inbound connections on an address.</summary>
 internal interface ITransportListener : IAsyncDisposable

@@ -12,7 +12,12 @@ internal static class LocalAddresses
     static LocalAddresses() => NetworkChange.NetworkAddressChanged += (_, _) => Interlocked.Increment(ref _changes);
 
     /// <summary>The addresses of all active interfaces.</summary>
-    public static IReadOnlyList<IPAddress> All
+    public static IReadOnlyList<IPAddress> All => Current.Addresses;
+
+    /// <summary>Returns whether an address is in the subnet of an active interface.</summary>
+    public static bool IsOnLink(IPAddress ip) => Current.Subnets.Any(subnet => subnet.Contains(ip));
+
+    private static Snapshot Current
     {
         get
         {
@@ -20,21 +25,22 @@ internal static class LocalAddresses
             var changes = Volatile.Read(ref _changes);
             if (_snapshot is not { } snapshot || snapshot.Changes != changes)
             {
-                _snapshot = snapshot = new Snapshot(changes, LookUp());
+                _snapshot = snapshot = LookUp(changes);
             }
 
-            return snapshot.Addresses;
+            return snapshot;
         }
     }
 
-    private static List<IPAddress> LookUp() =>
-        [
-            .. NetworkInterface
-                .GetAllNetworkInterfaces()
-                .Where(i => i.OperationalStatus == OperationalStatus.Up)
-                .SelectMany(i => i.GetIPProperties().UnicastAddresses)
-                .Select(a => a.Address),
-        ];
+    private static Snapshot LookUp(int changes)
+    {
+        var unicast = NetworkInterface
+            .GetAllNetworkInterfaces()
+            .Where(i => i.OperationalStatus == OperationalStatus.Up)
+            .SelectMany(i => i.GetIPProperties().UnicastAddresses)
+            .ToArray();
+        return new Snapshot(changes, [.. unicast.Select(a => a.Address)], [.. unicast.Select(a => new IPNetwork(a.Address, a.PrefixLength))]);
+    }
 
-    private sealed record Snapshot(int Changes, IReadOnlyList<IPAddress> Addresses);
+    private sealed record Snapshot(int Changes, IReadOnlyList<IPAddress> Addresses, IReadOnlyList<IPNetwork> Subnets);
 }

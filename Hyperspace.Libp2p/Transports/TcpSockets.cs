@@ -17,9 +17,19 @@ internal static class TcpSockets
     /// <summary>Returns whether the address begins with <c>/ip4|ip6/…/tcp/…</c>.</summary>
     public static bool IsEndpoint(Multiaddr address) => address.Components is [{ Protocol: "ip4" or "ip6" }, { Protocol: "tcp" }, ..];
 
+    /// <summary>Returns the endpoint of a plain <c>/ip4|ip6/…/tcp/…</c> address with a port other than 0, or null for any other address.</summary>
+    public static IPEndPoint? ToEndpoint(Multiaddr address) =>
+        address.WithoutPeer().Components is [_, { Protocol: "tcp", Value: { } port and not "0" }] && IpGroup.GetIpAddress(address) is { } ip
+            ? new IPEndPoint(ip, int.Parse(port, CultureInfo.InvariantCulture))
+            : null;
+
     /// <summary>Resolves the host and opens a TCP connection.</summary>
     /// <exception cref="IOException">The connection failed, or the host name could not be resolved.</exception>
-    public static async Task<Socket> ConnectAsync(Multiaddr address, CancellationToken cancellationToken)
+    public static Task<Socket> ConnectAsync(Multiaddr address, CancellationToken cancellationToken) => ConnectAsync(address, null, cancellationToken);
+
+    /// <summary>Resolves the host and opens a TCP connection, from the port that <paramref name="getSourcePort"/> returns if that port is available.</summary>
+    /// <exception cref="IOException">The connection failed, or the host name could not be resolved.</exception>
+    public static async Task<Socket> ConnectAsync(Multiaddr address, Func<IPEndPoint, int?>? getSourcePort, CancellationToken cancellationToken)
     {
         if (!IsHostAndPort(address))
         {
@@ -34,41 +44,60 @@ internal static class TcpSockets
             "ip6" or "dns6" => AddressFamily.InterNetworkV6,
             _ => AddressFamily.Unspecified,
         };
-        Socket? socket = null;
         try
         {
-            var addresses = IPAddress.TryParse(host, out var ip)
-                ? [ip]
+            var addresses = IPAddress.TryParse(host, out var literal)
+                ? [literal]
                 : await Dns.GetHostAddressesAsync(host, family, cancellationToken).ConfigureAwait(false);
-            socket = new Socket(
-                addresses is [{ AddressFamily: var only }] ? only
-                    : family is AddressFamily.Unspecified ? AddressFamily.InterNetworkV6
-                    : family,
-                SocketType.Stream,
-                ProtocolType.Tcp
-            )
+            SocketException? failure = null;
+            foreach (var ip in addresses)
             {
-                NoDelay = true,
-            };
-            if (addresses.Length > 1 && family is AddressFamily.Unspecified)
-            {
-                socket.DualMode = true;
+                try
+                {
+                    var remote = new IPEndPoint(ip, port);
+                    return await ConnectPreferringPortAsync(remote, getSourcePort?.Invoke(remote), cancellationToken).ConfigureAwait(false);
+                }
+                catch (SocketException e)
+                {
+                    failure = e;
+                }
             }
 
-            await socket.ConnectAsync(addresses, port, cancellationToken).ConfigureAwait(false);
+            throw failure ?? new SocketException((int)SocketError.HostNotFound);
+        }
+        catch (SocketException e)
+        {
+            throw new IOException($"Failed to connect to {address}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Opens a TCP connection from a port that a listener shares, or from a free port if <paramref name="sourcePort"/> is null.</summary>
+    /// <exception cref="SocketException">The connection failed, or another connection already uses this pair of ports.</exception>
+    public static async Task<Socket> ConnectFromAsync(IPEndPoint remote, int? sourcePort, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(remote.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.NoDelay = true;
+            if (sourcePort is { } port)
+            {
+                // The wildcard lets the routing table choose the interface.
+                SharePort(socket);
+                socket.Bind(new IPEndPoint(remote.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, port));
+            }
+
+            await socket.ConnectAsync(remote, cancellationToken).ConfigureAwait(false);
             return socket;
         }
-        catch (Exception e)
+        catch
         {
-            socket?.Dispose();
-            if (e is SocketException)
-            {
-                throw new IOException($"Failed to connect to {address}: {e.Message}", e);
-            }
-
+            socket.Dispose();
             throw;
         }
     }
+
+    /// <summary>Lets sockets that also call this method bind the socket's port. Call it on a listener only after binding, so that its bind is exclusive.</summary>
+    public static void SharePort(Socket socket) => socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
 
     /// <summary>Binds a socket to the address and starts listening.</summary>
     /// <exception cref="IOException">The address is in use, is not local, or does not begin with an IP address and a TCP port.</exception>
@@ -135,4 +164,17 @@ internal static class TcpSockets
         endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any)
             ? LocalAddresses.All.Where(a => a.AddressFamily == endpoint.AddressFamily && !a.IsIPv6LinkLocal).Select(a => new IPEndPoint(a, endpoint.Port))
             : [endpoint];
+
+    private static async Task<Socket> ConnectPreferringPortAsync(IPEndPoint remote, int? sourcePort, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ConnectFromAsync(remote, sourcePort, cancellationToken).ConfigureAwait(false);
+        }
+        catch (SocketException e)
+            when (sourcePort is not null && e.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable or SocketError.AccessDenied)
+        {
+            return await ConnectFromAsync(remote, null, cancellationToken).ConfigureAwait(false);
+        }
+    }
 }

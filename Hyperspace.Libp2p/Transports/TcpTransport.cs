@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Hyperspace.Libp2p.Multiformats;
@@ -5,36 +6,102 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Transports;
 
 /// <summary>The TCP transport. It dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> addresses, but listens only on <c>/ip4</c> and <c>/ip6</c> addresses.</summary>
-internal sealed class TcpTransport : ITransport
+/// <param name="isPublic">Returns whether an IP address is on the public internet.</param>
+internal sealed class TcpTransport(Func<IPAddress, bool> isPublic) : ITransport
 {
+    // The listeners whose port outbound connections may use.
+    private ImmutableList<IPEndPoint> _shared = [];
+
+    public TcpTransport()
+        : this(PublicAddress.IsPublic) { }
+
     /// <inheritdoc/>
     public bool CanDial(Multiaddr address) => address.WithoutPeer().Components.Count == 2 && TcpSockets.IsHostAndPort(address);
 
     /// <inheritdoc/>
     public bool CanListen(Multiaddr address) => address.WithoutPeer().Components.Count == 2 && TcpSockets.IsEndpoint(address);
 
-    /// <inheritdoc/>
-    public async Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken) =>
-        new(new NetworkStream(await TcpSockets.ConnectAsync(address, cancellationToken).ConfigureAwait(false), ownsSocket: true), address.WithoutPeer());
+    /// <summary>Returns the port of the first listener of an address family that is not limited to loopback, or null if there is none.</summary>
+    public int? FindListenPort(AddressFamily family) => _shared.Find(endpoint => endpoint.AddressFamily == family)?.Port;
 
     /// <inheritdoc/>
-    public Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken) =>
-        Task.FromResult<ITransportListener>(new Listener(TcpSockets.Listen(address)));
+    public Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken) => DialAsync(address, false, cancellationToken);
 
-    private sealed class Listener(Socket socket) : ITransportListener
+    /// <summary>
+    /// Connects to an address. With <paramref name="fromListenPort"/>, a connection to a public IPv4 address leaves from the listen port if it can, so that the
+    /// remote peer sees the router's mapping for that port. Other destinations involve no NAT, so sharing the port would only add ways to fail.
+    /// </summary>
+    /// <exception cref="IOException">The connection failed.</exception>
+    public async Task<RawConnection> DialAsync(Multiaddr address, bool fromListenPort, CancellationToken cancellationToken)
     {
-        private readonly IPEndPoint _endpoint = (IPEndPoint)socket.LocalEndPoint!;
+        IPEndPoint? dialed = null;
+        var socket = await TcpSockets.ConnectAsync(address, SelectPort, cancellationToken).ConfigureAwait(false);
+        return ToConnection(socket, address.WithoutPeer(), dialed!);
 
-        public IReadOnlyList<Multiaddr> Addresses => [.. TcpSockets.ExpandWildcard(_endpoint).Select(Multiaddr.FromTcp)];
+        int? SelectPort(IPEndPoint remote)
+        {
+            dialed = remote;
+            return fromListenPort && remote.AddressFamily == AddressFamily.InterNetwork && isPublic(remote.Address) ? GetSourcePort(remote) : null;
+        }
+    }
+
+    /// <summary>Connects from the listen port for a hole punch. Does not fall back to another port, which the remote router would not expect.</summary>
+    /// <exception cref="IOException">The connection failed, or another socket already uses this pair of ports.</exception>
+    public async Task<RawConnection> PunchAsync(IPEndPoint remote, CancellationToken cancellationToken)
+    {
+        Socket? socket = null;
+        try
+        {
+            socket = await TcpSockets.ConnectFromAsync(remote, GetSourcePort(remote), cancellationToken).ConfigureAwait(false);
+
+            // The next punch needs the same pair of ports, so closing must free it immediately.
+            socket.LingerState = new LingerOption(true, 0);
+            return new RawConnection(new NetworkStream(socket, ownsSocket: true), Multiaddr.FromTcp(remote));
+        }
+        catch (SocketException e)
+        {
+            socket?.Dispose();
+            throw new IOException($"Failed to connect to {remote}: {e.Message}", e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken)
+    {
+        var socket = TcpSockets.Listen(address);
+        var endpoint = (IPEndPoint)socket.LocalEndPoint!;
+        if (!IPAddress.IsLoopback(endpoint.Address) || isPublic(endpoint.Address))
+        {
+            TcpSockets.SharePort(socket);
+            ImmutableInterlocked.Update(ref _shared, shared => shared.Add(endpoint));
+        }
+
+        return Task.FromResult<ITransportListener>(new Listener(this, socket, endpoint));
+    }
+
+    private static RawConnection ToConnection(Socket socket, Multiaddr address, IPEndPoint remote) =>
+        new(new NetworkStream(socket, ownsSocket: true), address) { Endpoints = new TcpEndpoints((IPEndPoint)socket.LocalEndPoint!, remote) };
+
+    // A socket that dials its own address and port connects to itself.
+    private int? GetSourcePort(IPEndPoint remote) =>
+        FindListenPort(remote.AddressFamily) is { } port
+        && (port != remote.Port || !(IPAddress.IsLoopback(remote.Address) || LocalAddresses.All.Contains(remote.Address)))
+            ? port
+            : null;
+
+    private sealed class Listener(TcpTransport transport, Socket socket, IPEndPoint endpoint) : ITransportListener
+    {
+        public IReadOnlyList<Multiaddr> Addresses => [.. TcpSockets.ExpandWildcard(endpoint).Select(Multiaddr.FromTcp)];
 
         public async ValueTask<RawConnection> AcceptAsync(CancellationToken cancellationToken)
         {
             var accepted = await TcpSockets.AcceptAsync(socket, cancellationToken).ConfigureAwait(false);
-            return new RawConnection(new NetworkStream(accepted.Socket, ownsSocket: true), Multiaddr.FromTcp(accepted.Remote));
+            return ToConnection(accepted.Socket, Multiaddr.FromTcp(accepted.Remote), accepted.Remote);
         }
 
         public ValueTask DisposeAsync()
         {
+            ImmutableInterlocked.Update(ref transport._shared, shared => shared.Remove(endpoint));
             socket.Dispose();
             return ValueTask.CompletedTask;
         }

@@ -76,7 +76,7 @@ internal static partial class BackgroundPeer
         new[]
         {
             (Name: "HYPERSPACE_API_PORT", Free: "0", Address: IPAddress.Loopback, Port: PeerOptions.DefaultApiPort),
-            (Name: "HYPERSPACE_LISTEN", Free: "/ip4/0.0.0.0/tcp/0", Address: IPAddress.Any, Port: PeerOptions.DefaultPort),
+            (Name: "HYPERSPACE_LISTEN", Free: PeerOptions.GetWildcardListen(0), Address: IPAddress.Any, Port: PeerOptions.DefaultPort),
         }
             .Where(defaultPort => string.IsNullOrEmpty(variable(defaultPort.Name)) && !isFree(defaultPort.Address, defaultPort.Port))
             .ToDictionary(defaultPort => defaultPort.Name, defaultPort => defaultPort.Free);

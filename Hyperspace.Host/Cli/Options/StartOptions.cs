@@ -16,7 +16,7 @@ internal sealed class StartOptions
 {
     private const long Megabyte = 1_000_000;
 
-    private static readonly string DefaultListen = $"/ip4/0.0.0.0/tcp/{PeerOptions.DefaultPort}";
+    private static readonly string DefaultListen = PeerOptions.GetWildcardListen(PeerOptions.DefaultPort);
 
     private readonly Option<string?> _apiPort = new("--api-port")
     {
@@ -37,7 +37,8 @@ internal sealed class StartOptions
 
     private readonly Option<string[]> _listen = new("--listen")
     {
-        Description = $"A multiaddr to listen on. Can be repeated (default: {DefaultListen}). [env: HYPERSPACE_LISTEN, comma-separated]",
+        Description =
+            $"A multiaddr to listen on. Can be repeated (default: port {PeerOptions.DefaultPort} on IPv4 and IPv6). [env: HYPERSPACE_LISTEN, comma-separated]",
     };
 
     private readonly Option<string[]> _bootstrap = new("--bootstrap")

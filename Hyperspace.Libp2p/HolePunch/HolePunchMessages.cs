@@ -1,0 +1,86 @@
+using System.Net;
+using Google.Protobuf;
+using Hyperspace.Libp2p.HolePunch.Wire;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Transports;
+
+namespace Hyperspace.Libp2p.HolePunch;
+
+/// <summary>Thrown when a DCUtR message is malformed or arrives out of order.</summary>
+public sealed class HolePunchException(string message, Exception? inner = null) : ProtocolViolationException(message, inner);
+
+/// <summary>The type of a DCUtR message.</summary>
+internal enum PunchMessageType
+{
+    Connect = 100,
+    Sync = 300,
+}
+
+/// <summary>Encodes and reads DCUtR messages, and selects the addresses to dial.</summary>
+internal static class HolePunchMessages
+{
+    /// <summary>The protocol id.</summary>
+    public const string Protocol = "/libp2p/dcutr";
+
+    /// <summary>Returns a message with its length prefix.</summary>
+    public static byte[] Encode(PunchMessageType type, IEnumerable<IPEndPoint> endpoints) =>
+        new PunchMessage { Type = (uint)type, Addresses = { endpoints.Select(e => ByteString.CopyFrom(Multiaddr.FromTcp(e).Bytes.Span)) } }.ToLengthPrefixed();
+
+    /// <summary>Reads a message and returns its plain TCP addresses. Skips all other addresses.</summary>
+    /// <exception cref="HolePunchException">The message is missing, too large, malformed or of another type.</exception>
+    public static async Task<IReadOnlyList<IPEndPoint>> ReadAsync(IPeerStream stream, PunchMessageType expected, CancellationToken cancellationToken)
+    {
+        PunchMessage message;
+        try
+        {
+            message = PunchMessage.Parser.ParseFrom(
+                await stream.ReadMessageAsync(HolePunchLimits.MaxMessageBytes, cancellationToken).ConfigureAwait(false)
+                    ?? throw new EndOfStreamException("The remote peer closed the stream without sending a message.")
+            );
+        }
+        catch (Exception e) when (e is InvalidProtocolBufferException or MessageFramingException or EndOfStreamException)
+        {
+            throw new HolePunchException($"Invalid DCUtR message: {e.Message}", e);
+        }
+
+        return message.Type == (uint)expected
+            ? [.. message.Addresses.Select(ParseEndpoint).OfType<IPEndPoint>().Distinct()]
+            : throw new HolePunchException($"Invalid DCUtR message: the type is {message.Type}; expected {(int)expected} ({expected}).");
+    }
+
+    /// <summary>
+    /// Returns the remote peer's endpoints that may be dialed. Private endpoints qualify only if the peer names this peer's external IP address as its own.
+    /// That claim cannot be verified, so they must also be on a network that this machine is attached to.
+    /// </summary>
+    /// <param name="remote">The endpoints in the remote peer's message.</param>
+    /// <param name="routers">The external IP addresses of this peer's routers.</param>
+    /// <param name="isPublic">Returns whether an address is public.</param>
+    /// <param name="isOnLink">Returns whether an address is on one of this machine's local networks.</param>
+    public static IReadOnlyList<IPEndPoint> SelectTargets(
+        IReadOnlyList<IPEndPoint> remote,
+        IReadOnlyList<IPAddress> routers,
+        Func<IPAddress, bool> isPublic,
+        Func<IPAddress, bool> isOnLink
+    )
+    {
+        var sharesRouter = remote.Any(e => routers.Contains(e.Address));
+        return
+        [
+            .. remote
+                .Where(e => isPublic(e.Address) || (sharesRouter && !IPAddress.IsLoopback(e.Address) && isOnLink(e.Address)))
+                .Take(HolePunchLimits.MaxAddresses),
+        ];
+    }
+
+    private static IPEndPoint? ParseEndpoint(ByteString bytes)
+    {
+        try
+        {
+            return TcpSockets.ToEndpoint(Multiaddr.FromBytes(bytes.Span));
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+}

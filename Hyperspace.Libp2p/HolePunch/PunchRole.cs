@@ -1,0 +1,42 @@
+using Hyperspace.Libp2p.Multistream;
+using Hyperspace.Libp2p.Transports;
+
+namespace Hyperspace.Libp2p.HolePunch;
+
+/// <summary>
+/// Decides the initiator's role on a connection that it dialed. The initiator is the server. But if the connection arrived at the remote peer's listener, that
+/// peer may act as a server too, and both would wait forever. The initiator therefore becomes the client if no protocol is proposed.
+/// </summary>
+internal static class PunchRole
+{
+    /// <summary>The time to wait for a proposal. A client sends it as soon as the connection opens.</summary>
+    public static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Waits for the remote peer's proposal. Returns a connection that replays the bytes that were read. Closes the connection on failure.</summary>
+    /// <exception cref="IOException">The connection failed or closed.</exception>
+    public static async Task<(RawConnection Connection, bool IsServer)> DetectAsync(RawConnection raw, TimeProvider time, CancellationToken cancellationToken)
+    {
+        // go-libp2p also sends the header as a server, so only a byte after the header (with its length prefix and newline) identifies a client.
+        var buffer = new byte[MultistreamNegotiation.Header.Length + 3];
+        var length = 0;
+        using var timeout = new TimedCancellation(ProposalTimeout, time, cancellationToken);
+        try
+        {
+            while (length < buffer.Length)
+            {
+                length += await raw.Stream.ReadAtLeastAsync(buffer.AsMemory(length), 1, cancellationToken: timeout.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (timeout.TimedOut)
+        {
+            // The remote peer is a server.
+        }
+        catch
+        {
+            await raw.Stream.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+
+        return (raw with { Stream = new PrefixedStream(buffer.AsMemory(0, length), raw.Stream) }, length == buffer.Length);
+    }
+}
