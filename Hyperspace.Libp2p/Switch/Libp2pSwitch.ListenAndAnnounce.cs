@@ -54,6 +54,12 @@ public sealed partial class Libp2pSwitch
         }
 
         NetworkChange.NetworkAddressChanged += OnAddressChanged;
+        if (!_options.ListenAddresses.All(PublicAddress.IsLoopback))
+        {
+            _interfaceAddresses = GetInterfaceAddresses();
+            NetworkChange.NetworkAvailabilityChanged += OnAvailabilityChanged;
+        }
+
         await AddListenersAsync(listeners).ConfigureAwait(false);
     }
 

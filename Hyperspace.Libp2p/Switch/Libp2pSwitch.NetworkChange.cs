@@ -1,3 +1,5 @@
+using Hyperspace.Libp2p.Transports;
+
 namespace Hyperspace.Libp2p.Switch;
 
 /// <content>Handles local network changes, which can silently drop connections and change this peer's addresses.</content>
@@ -6,6 +8,7 @@ public sealed partial class Libp2pSwitch
     // A network change has several steps, and each raises an event.
     private static readonly TimeSpan NetworkChangeDebounceDelay = TimeSpan.FromMilliseconds(250);
     private int _networkChangePending;
+    private string? _interfaceAddresses;
 
     /// <summary>Raised when this machine may have moved to another network. Services should discard their backoff and retry. Handlers must not block.</summary>
     public event Action? NetworkChanged;
@@ -33,6 +36,22 @@ public sealed partial class Libp2pSwitch
         {
             _tasks.Run(DebounceNetworkChangeAsync);
         }
+    }
+
+    // On Linux, a plugged-in cable or a new IPv6 prefix raises only this event, but so does every route change (findings/dotnet-misses-ipv6-addresses.sh).
+    private void OnAvailabilityChanged(object? sender, EventArgs e)
+    {
+        var current = GetInterfaceAddresses();
+        if (Interlocked.Exchange(ref _interfaceAddresses, current) != current)
+        {
+            OnAddressChanged(sender, e);
+        }
+    }
+
+    private static string GetInterfaceAddresses()
+    {
+        LocalAddresses.Invalidate();
+        return string.Join(' ', LocalAddresses.All.Where(a => !a.IsIPv6LinkLocal));
     }
 
     private async Task DebounceNetworkChangeAsync()

@@ -210,6 +210,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         }
 
         NetworkChange.NetworkAddressChanged -= OnAddressChanged;
+        NetworkChange.NetworkAvailabilityChanged -= OnAvailabilityChanged;
 
         // Cancel first, so that the accept loops treat the closing listeners as a shutdown and not as a fault.
         await _stopping.CancelAsync().ConfigureAwait(false);

@@ -9,7 +9,10 @@ internal static class LocalAddresses
     private static int _changes;
     private static volatile Snapshot? _snapshot;
 
-    static LocalAddresses() => NetworkChange.NetworkAddressChanged += (_, _) => Interlocked.Increment(ref _changes);
+    static LocalAddresses() => NetworkChange.NetworkAddressChanged += (_, _) => Invalidate();
+
+    /// <summary>Discards the cache. Linux does not report every change as an address change.</summary>
+    public static void Invalidate() => Interlocked.Increment(ref _changes);
 
     /// <summary>The addresses of all active interfaces.</summary>
     public static IReadOnlyList<IPAddress> All => Current.Addresses;
