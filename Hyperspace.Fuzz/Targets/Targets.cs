@@ -24,5 +24,7 @@ public static class Targets
         HolePunchTarget.Create(),
         AutoNatTarget.Create(),
         MulticastDnsTarget.Create(),
+        PortMappingTargets.CreatePcp(),
+        PortMappingTargets.CreateUpnp(),
     ];
 }
