@@ -118,8 +118,17 @@ public sealed record PeerOptions
     /// </summary>
     public long? RelayBudget { get; init; }
 
-    /// <summary>Whether to use multicast DNS to discover peers on the local network and announce this peer to them.</summary>
-    public bool Mdns { get; init; }
+    /// <summary>Whether to find and announce peers on the local network with multicast DNS, or null to follow <see cref="JoinsNetwork"/>.</summary>
+    public bool? Mdns { get; init; }
+
+    /// <summary>Whether multicast DNS runs. A loopback-only peer uses it only on the loopback interface.</summary>
+    public bool UsesMdns => Mdns ?? JoinsNetwork;
+
+    /// <summary>Whether a peer that joins the network may ask the router to forward a port. The default is true.</summary>
+    public bool PortMapping { get; init; } = true;
+
+    /// <summary>Whether port mapping runs.</summary>
+    public bool UsesPortMapping => PortMapping && JoinsNetwork;
 
     /// <summary>The DHT's protocol id.</summary>
     public string KadProtocol { get; init; } = "/hyperspace/kad/1.0.0";

@@ -4,6 +4,8 @@ using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.HolePunch;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.MulticastDns;
+using Hyperspace.Libp2p.PortMapping;
+using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
@@ -23,6 +25,7 @@ internal sealed class PeerReachability : IAsyncDisposable
     private readonly AutoNatClient _autoNat;
     private readonly PeerRelays _relays;
     private MdnsDiscovery? _mdns;
+    private PortMappingService? _portMapping;
 
     /// <summary>Registers the relay and AutoNAT protocols. No requests are sent before <see cref="Start"/> is called.</summary>
     public PeerReachability(Libp2pSwitch network, PeerOptions options, KeyPair keys, IPeerDirectory? directory, TimeProvider time, ILoggerFactory loggers)
@@ -42,12 +45,17 @@ internal sealed class PeerReachability : IAsyncDisposable
     public AutoNatClient AutoNat => _autoNat;
 
     /// <summary>Starts mDNS discovery, relay reservations and AutoNAT probes. Call this method once the network is listening.</summary>
-    /// <exception cref="IOException">Multicast DNS is enabled, but this machine does not support multicast.</exception>
     public void Start()
     {
-        if (_options.Mdns)
+        if (_options.UsesMdns)
         {
-            _mdns = MdnsDiscovery.Start(_network, time: _time, logger: _loggers.CreateLogger<MdnsDiscovery>());
+            var mdns = new MdnsOptions { LoopbackOnly = _options.IsLoopbackOnly, RequiredProtocol = RpcService.ProtocolId };
+            _mdns = MdnsDiscovery.Start(_network, mdns, _time, _loggers.CreateLogger<MdnsDiscovery>());
+        }
+
+        if (_options.UsesPortMapping)
+        {
+            _portMapping = PortMappingService.Start(_network, _time, _loggers.CreateLogger<PortMappingService>());
         }
 
         _relays.Start();
@@ -56,6 +64,7 @@ internal sealed class PeerReachability : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await (_portMapping?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
         await (_mdns?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
         await _autoNat.DisposeAsync().ConfigureAwait(false);
         await _relays.DisposeAsync().ConfigureAwait(false);

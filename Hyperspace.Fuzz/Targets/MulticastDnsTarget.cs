@@ -14,6 +14,7 @@ internal static class MulticastDnsTarget
     private static readonly PeerId Local = KeyPair.FromSeed(Enumerable.Repeat((byte)14, 32).ToArray()).PeerId;
     private static readonly PeerId Other = KeyPair.FromSeed(Enumerable.Repeat((byte)15, 32).ToArray()).PeerId;
     private static readonly IPAddress Source = IPAddress.Parse("192.168.0.7");
+    private static readonly MdnsInterface Link = new("eth0", 2, Source.AddressFamily, [(Source, 24)]);
     private static readonly Multiaddr[] Addresses = [Multiaddr.Parse("/ip4/192.168.0.7/tcp/4001")];
 
     public static FuzzTarget Create() =>
@@ -45,7 +46,7 @@ internal static class MulticastDnsTarget
             message.Questions.Count + message.Answers.Count + message.Additionals.Count <= DnsReader.MaxEntries,
             "The number of decoded entries exceeds the limit."
         );
-        var responder = new MdnsResponder(Local, Service, "instance");
+        var responder = new MdnsResponder(Local, Service, "instance", Link);
         var found = responder.Receive(input, Source);
         Invariant.Assert(
             found.All(f => f.Peer != Local && f.Addresses.Count is > 0 and <= 16 && f.Addresses.All(a => a.PeerId is null)),
@@ -59,9 +60,9 @@ internal static class MulticastDnsTarget
 
     private static IEnumerable<byte[]> Seeds()
     {
-        var other = new MdnsResponder(Other, Service, "other");
+        var other = new MdnsResponder(Other, Service, "other", Link);
         yield return other.CreateQuery();
-        _ = other.Receive(new MdnsResponder(Local, Service, "instance").CreateQuery(), Source);
+        _ = other.Receive(new MdnsResponder(Local, Service, "instance", Link).CreateQuery(), Source);
         yield return other.CreateResponse(Addresses, DateTimeOffset.UnixEpoch)!;
 
         // The same response with compressed names.

@@ -16,4 +16,10 @@ public static class MdnsLimits
 
     /// <summary>The maximum number of concurrent dials to discovered peers.</summary>
     public const int MaxDials = 4;
+
+    /// <summary>The maximum number of dials for an unchanged advertisement that do not result in a lasting connection.</summary>
+    public const int MaxDialAttempts = 10;
+
+    /// <summary>The maximum number of interfaces. An interface with IPv4 and IPv6 counts twice.</summary>
+    public const int MaxInterfaces = 32;
 }

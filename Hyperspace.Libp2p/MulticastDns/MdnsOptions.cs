@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Hyperspace.Libp2p.MulticastDns;
 
 /// <summary>Options for mDNS peer discovery on the local network.</summary>
@@ -8,21 +6,24 @@ public sealed record MdnsOptions
     /// <summary>The DNS-SD service name (libp2p/specs discovery/mdns). Peers with different service names do not discover each other.</summary>
     public string ServiceName { get; init; } = "_p2p._udp.local";
 
-    /// <summary>The multicast group.</summary>
-    public IPAddress Group { get; init; } = IPAddress.Parse("224.0.0.251");
-
     /// <summary>The UDP port.</summary>
     public int Port { get; init; } = 5353;
 
-    /// <summary>The local IPv4 addresses of the interfaces to use. If empty, all active interfaces are used, including loopback.</summary>
-    public IReadOnlyList<IPAddress> Interfaces { get; init; } = [];
+    /// <summary>Whether to use only the loopback interface, so that no packet leaves this machine.</summary>
+    public bool LoopbackOnly { get; init; }
 
-    /// <summary>The interval between queries.</summary>
-    public TimeSpan QueryInterval { get; init; } = TimeSpan.FromSeconds(10);
+    /// <summary>A protocol that a peer must support. A peer whose Identify message lacks it is not dialed again. If null, every peer is dialed.</summary>
+    public string? RequiredProtocol { get; init; }
+
+    /// <summary>The maximum interval between queries, and the interval between checks for interface changes that the system did not report.</summary>
+    public TimeSpan QueryInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <inheritdoc cref="MdnsLimits.MaxPeers"/>
     public int MaxPeers { get; init; } = MdnsLimits.MaxPeers;
 
     /// <inheritdoc cref="MdnsLimits.PacketsPerMinutePerHost"/>
     public int PacketsPerMinutePerHost { get; init; } = MdnsLimits.PacketsPerMinutePerHost;
+
+    /// <summary>Lists the interfaces.</summary>
+    internal Func<IReadOnlyList<MdnsInterface>> GetInterfaces { get; init; } = MdnsInterface.GetAll;
 }

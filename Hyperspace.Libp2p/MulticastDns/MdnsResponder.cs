@@ -5,8 +5,9 @@ namespace Hyperspace.Libp2p.MulticastDns;
 
 /// <summary>A peer discovered through mDNS, with its advertised addresses.</summary>
 /// <param name="Peer">The peer id, which is unverified until the peer is dialed.</param>
+/// <param name="Instance">The advertisement's instance name, which a peer chooses at random when it joins a network.</param>
 /// <param name="Addresses">The peer's addresses, without the <c>/p2p</c> component.</param>
-internal sealed record MdnsDiscoveredPeer(PeerId Peer, IReadOnlyList<Multiaddr> Addresses);
+internal sealed record MdnsDiscoveredPeer(PeerId Peer, string Instance, IReadOnlyList<Multiaddr> Addresses);
 
 /// <summary>
 /// The mDNS discovery logic (libp2p/specs discovery/mdns). It parses packets, decides when to respond and builds the responses, but uses no sockets. Responses
@@ -15,16 +16,23 @@ internal sealed record MdnsDiscoveredPeer(PeerId Peer, IReadOnlyList<Multiaddr> 
 /// <param name="local">This peer's id, which is excluded from the discovery results.</param>
 /// <param name="serviceName">The DNS-SD service name.</param>
 /// <param name="instance">This peer's random instance label, 32 to 63 characters long.</param>
-internal sealed class MdnsResponder(PeerId local, string serviceName, string instance)
+/// <param name="link">The interface on which the packets are sent and received.</param>
+internal sealed class MdnsResponder(PeerId local, string serviceName, string instance, MdnsInterface link)
 {
     private const string Prefix = "dnsaddr=";
     private const uint Ttl = 120;
     private const int MaxTextLength = 255;
     private const int MaxAddresses = 16;
+
+    // Other implementations also list transports that cannot be dialed.
+    private const int MaxParsedAddresses = 64;
     private static readonly TimeSpan MinResponseInterval = TimeSpan.FromSeconds(1);
 
     private DateTimeOffset _nextResponseAt = DateTimeOffset.MinValue;
     private bool _hasPendingQuery;
+
+    /// <summary>The interface on which the packets are sent and received.</summary>
+    public MdnsInterface Interface => link;
 
     /// <summary>Creates the query packet for the service.</summary>
     public byte[] CreateQuery() => DnsWriter.Write(new DnsMessage(false, [new DnsQuestion(serviceName, DnsType.Pointer)], [], []));
@@ -33,7 +41,7 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
     /// Parses a packet and returns the peers that it advertises. If the packet is a query for the configured service name, a response is scheduled.
     /// </summary>
     /// <param name="packet">The packet.</param>
-    /// <param name="source">The sender's IP address. A public address in the packet is accepted only if it matches the sender's.</param>
+    /// <param name="source">The sender's IP address.</param>
     /// <exception cref="DnsException">The packet is not a valid DNS message.</exception>
     public IReadOnlyList<MdnsDiscoveredPeer> Receive(ReadOnlySpan<byte> packet, IPAddress source)
     {
@@ -52,12 +60,14 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
                 .Where(r => instances.Any(i => NamesEqual(i, r.Name)))
                 .SelectMany(r => r.Texts)
                 .Where(t => t.StartsWith(Prefix, StringComparison.Ordinal))
-                .Take(MaxAddresses)
+                .Take(MaxParsedAddresses)
                 .Select(t => Multiaddr.TryParse(t[Prefix.Length..], out var address) ? address : null)
                 .OfType<Multiaddr>()
-                .Where(a => a.PeerId is { } peer && peer != local && IpGroup.GetIpAddress(a) is { } ip && (!PublicAddress.IsPublic(ip) || ip.Equals(source)))
+                .Where(a => a.PeerId is { } peer && peer != local && GetTcpHost(a) is { } ip && link.Accepts(ip, source))
+                .OrderByDescending(a => link.IsOnLink(GetTcpHost(a)!))
+                .Take(MaxAddresses)
                 .GroupBy(a => a.PeerId!, a => a.WithoutPeer())
-                .Select(g => new MdnsDiscoveredPeer(g.Key, [.. g.Distinct()])),
+                .Select(g => new MdnsDiscoveredPeer(g.Key, instances[0], [.. g.Distinct()])),
         ];
     }
 
@@ -65,7 +75,7 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
     public DateTimeOffset? ResponseDueAt => _hasPendingQuery ? _nextResponseAt : null;
 
     /// <summary>Creates the response packet, or returns null if no response is due or there is no address to advertise.</summary>
-    /// <param name="listening">This peer's listen addresses.</param>
+    /// <param name="listening">This peer's listen addresses. Only the addresses of the interface are advertised (RFC 6762 section 6.2).</param>
     /// <param name="now">The current time.</param>
     public byte[]? CreateResponse(IReadOnlyList<Multiaddr> listening, DateTimeOffset now)
     {
@@ -78,7 +88,7 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
         string[] texts =
         [
             .. listening
-                .Where(a => IpGroup.GetIpAddress(a) is { } ip && !PublicAddress.IsPublic(ip) && !a.IsRelayed)
+                .Where(a => GetTcpHost(a) is { IsIPv6LinkLocal: false } ip && link.Owns(ip))
                 .Select(a => $"{Prefix}{a.WithPeer(local)}")
                 .Where(t => t.Length <= MaxTextLength)
                 .Take(MaxAddresses),
@@ -92,6 +102,9 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
         var name = $"{instance}.{serviceName}";
         return DnsWriter.Write(new DnsMessage(true, [], [DnsRecord.Pointer(serviceName, Ttl, name)], [DnsRecord.Text(name, Ttl, texts)]));
     }
+
+    private static IPAddress? GetTcpHost(Multiaddr address) =>
+        address is { IsRelayed: false, Components: [_, { Protocol: "tcp" }, ..] } ? IpGroup.GetIpAddress(address) : null;
 
     private static bool NamesEqual(string a, string b) => string.Equals(a, b, StringComparison.OrdinalIgnoreCase);
 }

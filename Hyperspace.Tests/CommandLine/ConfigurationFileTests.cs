@@ -32,12 +32,33 @@ public sealed class ConfigurationFileTests : IDisposable
         options.All.ToList().ForEach(start.Add);
         var parsed = new RootCommand { start, CommonOptions.Data }.Parse(["start", "--data", _directory.FullName, "--api-port", "7600"]);
         var (peer, port) = options.Read(parsed);
-        Assert.Equal((PeerProfile.Light, 2_500_000UL, true, 2, 7600), (peer.Profile, peer.MaxCreditMicro, peer.Mdns, peer.Listen.Count, port));
+        Assert.Equal((PeerProfile.Light, 2_500_000UL, true, 2, 7600), (peer.Profile, peer.MaxCreditMicro, peer.UsesMdns, peer.Listen.Count, port));
         Assert.Equal((20_000_000UL, 500_000UL, 0UL), (peer.DailyLimitMicro, peer.StrangerCreditMicro, peer.StrangerCalls));
         Assert.Contains(new Setting("api-port", "7600", "--api-port"), Settings.For(parsed).Used);
         Assert.Contains(new Setting("profile", "light", $"{FileName}: profile"), Settings.For(parsed).Used);
         Assert.Contains(new Setting("max-credit", "2.5", $"{FileName}: max-credit"), Settings.For(parsed).Used);
         Assert.Contains(new Setting("local-tools", "all", Settings.DefaultSource), Settings.For(parsed).Used);
+    }
+
+    [Theory]
+    [InlineData("{}", "--network public", true, true)]
+    [InlineData("{}", "--network circles --no-port-mapping", true, false)]
+    [InlineData("{}", "--network public --listen /ip4/127.0.0.1/tcp/0", false, false)]
+    [InlineData("{}", "--network off", false, false)]
+    [InlineData("{}", "--mdns --network off", true, false)]
+    [InlineData("""{"mdns":true}""", "--network off", true, false)]
+    [InlineData("""{"mdns":true}""", "--network public --mdns false", false, true)]
+    [InlineData("""{"mdns":false,"no-port-mapping":true}""", "--network public", false, false)]
+    public void Mdns_and_port_mapping_follow_the_network_mode_unless_set(string file, string arguments, bool mdns, bool portMapping)
+    {
+        File.WriteAllText(FileName, file);
+        var options = new StartOptions();
+        var start = new Command("start");
+        options.All.ToList().ForEach(start.Add);
+        var parsed = new RootCommand { start, CommonOptions.Data }.Parse(["start", "--data", _directory.FullName, .. arguments.Split(' ')]);
+        Assert.Empty(parsed.Errors);
+        var (peer, _) = options.Read(parsed);
+        Assert.Equal((mdns, portMapping), (peer.UsesMdns, peer.UsesPortMapping));
     }
 
     [Theory]

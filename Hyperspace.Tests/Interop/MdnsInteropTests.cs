@@ -18,7 +18,7 @@ public class MdnsInteropTests(JsLibp2pFixture js)
         await using var peer = await js.StartAsync(line, new { mdns = new { port = options.Port, interval = 1000 } });
 
         // js-libp2p chooses its own multicast interface, so listen on all interfaces.
-        await using var discovery = MdnsDiscovery.Start(us.Switch, options with { Interfaces = [] });
+        await using var discovery = MdnsDiscovery.Start(us.Switch, options with { LoopbackOnly = false });
 
         // js-libp2p does not dial the peers that it discovers.
         await Eventually.TrueAsync(() => us.Switch.ConnectedPeers.Contains(peer.PeerId));

@@ -100,7 +100,7 @@ internal static class NetworkFindings
             }
         }
 
-        if (options.Bootstrap.Count == 0 && connected.Count == 0 && !options.Mdns)
+        if (options.Bootstrap.Count == 0 && connected.Count == 0 && !options.UsesMdns)
         {
             yield return Findings.Warning(
                 "bootstrap",

@@ -51,16 +51,20 @@ internal sealed class Settings
 
     /// <summary>Returns whether a flag is set on the command line or in the configuration file.</summary>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static bool IsSet(ParseResult parsed, Option<bool> option)
+    public static bool IsSet(ParseResult parsed, Option<bool> option) => GetFlag(parsed, option, unsetText: "false") ?? false;
+
+    /// <summary>Returns a flag's value from the command line or the configuration file, or null if neither has the flag.</summary>
+    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
+    public static bool? GetFlag(ParseResult parsed, Option<bool> option, string unsetText = "")
     {
         var settings = For(parsed);
         var name = GetSettingName(option);
-        var (isSet, source) =
-            parsed.GetValue(option) ? (true, option.Name)
+        (bool? Value, string Source) flag =
+            parsed.GetResult(option) is { Implicit: false } ? (parsed.GetValue(option), option.Name)
             : settings._file.GetBoolean(name) is { } fileValue ? (fileValue, settings._file.Path)
-            : (false, DefaultSource);
-        settings._used.Add(new Setting(name, isSet ? "true" : "false", source));
-        return isSet;
+            : (null, DefaultSource);
+        settings._used.Add(new Setting(name, flag.Value is { } value ? (value ? "true" : "false") : unsetText, flag.Source));
+        return flag.Value;
     }
 
     /// <summary>Returns an option's key in the configuration file.</summary>

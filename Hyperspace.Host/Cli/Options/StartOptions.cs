@@ -72,7 +72,17 @@ internal sealed class StartOptions
             + "[env: HYPERSPACE_RELAY, comma-separated]",
     };
 
-    private readonly Option<bool> _mdns = new("--mdns") { Description = "Discover peers and advertise this peer on the local network with multicast DNS." };
+    private readonly Option<bool> _mdns = new("--mdns")
+    {
+        Description =
+            "Discover peers and advertise this peer on the local network with multicast DNS. Pass '--mdns false' to disable it "
+            + "(default: on, unless the network is off or the peer listens only on loopback).",
+    };
+
+    private readonly Option<bool> _noPortMapping = new("--no-port-mapping")
+    {
+        Description = "Do not ask the router to forward a port to this peer (default: ask with PCP, NAT-PMP and UPnP, unless the network is off).",
+    };
 
     private readonly Option<string?> _maxCredit = new("--max-credit")
     {
@@ -159,6 +169,7 @@ internal sealed class StartOptions
             _profile,
             _relay,
             _mdns,
+            _noPortMapping,
             _relayLimits.Budget,
             _relayLimits.Reservations,
             _relayLimits.ReservationsPerIp,
@@ -210,7 +221,8 @@ internal sealed class StartOptions
             Relays = ParseAddressesWithPeerIds(Settings.Resolve(parsed, _relay, "RELAY", "")),
             RelayService = _relayLimits.Read(parsed),
             RelayBudget = _relayLimits.ReadBudget(parsed),
-            Mdns = Settings.IsSet(parsed, _mdns),
+            Mdns = Settings.GetFlag(parsed, _mdns),
+            PortMapping = !Settings.IsSet(parsed, _noPortMapping),
             Pay = _pay.Read(parsed),
             LocalTools = _localTools.Read(parsed),
             Learning = new LearningOptions

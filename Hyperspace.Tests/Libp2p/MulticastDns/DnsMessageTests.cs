@@ -10,6 +10,13 @@ public class DnsMessageTests
 {
     private const string Service = "_p2p._udp.local";
     private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly MdnsInterface Link = new(
+        "eth0",
+        2,
+        System.Net.Sockets.AddressFamily.InterNetwork,
+        [(IPAddress.Parse("192.168.1.2"), 24), (IPAddress.Parse("fe80::1"), 64), (IPAddress.Parse("2a00:1::2"), 128)]
+    );
+
     private static readonly IPAddress Source = IPAddress.Parse("192.168.1.9");
 
     [Fact]
@@ -34,7 +41,7 @@ public class DnsMessageTests
         var peer = New(1);
         Assert.Equal(
             "000000000001000000000000045F703270045F756470056C6F63616C00000C0001",
-            Convert.ToHexString(new MdnsResponder(peer, Service, "a").CreateQuery())
+            Convert.ToHexString(new MdnsResponder(peer, Service, "a", Link).CreateQuery())
         );
     }
 
@@ -84,7 +91,7 @@ public class DnsMessageTests
     public bool Mutated_or_truncated_response_is_read_or_throws_DnsException(ushort at, byte value)
     {
         var peer = New(1);
-        var responder = new MdnsResponder(peer, Service, "a");
+        var responder = new MdnsResponder(peer, Service, "a", Link);
         responder.Receive(responder.CreateQuery(), Source);
         var answer = responder.CreateResponse([Multiaddr.Parse("/ip4/192.168.1.2/tcp/4001")], Start)!;
         var cut = answer.AsSpan(0, at % answer.Length).ToArray();
@@ -93,7 +100,7 @@ public class DnsMessageTests
         {
             try
             {
-                new MdnsResponder(New(2), Service, "b").Receive(message, Source);
+                new MdnsResponder(New(2), Service, "b", Link).Receive(message, Source);
             }
             catch (DnsException)
             {
@@ -105,13 +112,24 @@ public class DnsMessageTests
     }
 
     [Fact]
-    public void Responder_sends_its_addresses_at_most_once_per_second()
+    public void Responder_sends_the_addresses_of_its_interface_at_most_once_per_second()
     {
         var (us, them) = (New(1), New(2));
-        var responder = new MdnsResponder(us, Service, "a");
-        Multiaddr[] listening = [.. new[] { "/ip4/192.168.1.2/tcp/4001", "/ip4/8.8.8.8/tcp/4001", "/ip6/fe80::1/tcp/4001" }.Select(Multiaddr.Parse)];
+        var responder = new MdnsResponder(us, Service, "a", Link);
+        Multiaddr[] listening =
+        [
+            .. new[]
+            {
+                "/ip4/192.168.1.2/tcp/4001",
+                "/ip4/8.8.8.8/tcp/4001",
+                "/ip6/2a00:1::2/tcp/4001",
+                "/ip6/fe80::1/tcp/4001",
+                "/ip4/127.0.0.1/tcp/4001",
+                "/ip4/10.8.0.2/tcp/4001",
+            }.Select(Multiaddr.Parse),
+        ];
         Assert.Null(responder.CreateResponse(listening, Start));
-        var requester = new MdnsResponder(them, Service, "b");
+        var requester = new MdnsResponder(them, Service, "b", Link);
         Assert.Empty(responder.Receive(requester.CreateQuery(), Source));
         var answer = responder.CreateResponse(listening, Start)!;
         var found = Assert.Single(requester.Receive(answer, Source));
@@ -145,11 +163,22 @@ public class DnsMessageTests
                 [DnsRecord.Text("b." + Service, 120, [$"dnsaddr=/ip4/10.0.0.2/tcp/1/p2p/{them}"])]
             )
         );
-        var responder = new MdnsResponder(us, Service, "c");
+        var responder = new MdnsResponder(us, Service, "c", Link);
         Assert.Equal(["/ip4/10.0.0.1/tcp/1"], Assert.Single(responder.Receive(answer, Source)).Addresses.Select(a => a.ToString()));
         Assert.Equal(2, Assert.Single(responder.Receive(answer, IPAddress.Parse("8.8.8.8"))).Addresses.Count);
-        Assert.Empty(new MdnsResponder(us, "_other._udp.local", "c").Receive(answer, Source));
+        Assert.Empty(new MdnsResponder(us, "_other._udp.local", "c", Link).Receive(answer, Source));
     }
+
+    [Theory]
+    [InlineData("2a00:1::99", "fe80::99", true)]
+    [InlineData("fd00::99", "fe80::99", true)]
+    [InlineData("2a00:2::99", "fe80::99", false)]
+    [InlineData("fe80::99", "fe80::99", false)]
+    [InlineData("127.0.0.1", "192.168.1.99", false)]
+    [InlineData("0.0.0.0", "192.168.1.99", false)]
+    [InlineData("127.0.0.1", "192.168.1.2", true)]
+    public void Advertised_address_is_accepted_only_if_it_can_belong_to_the_sender(string advertised, string source, bool accepted) =>
+        Assert.Equal(accepted, Link.Accepts(IPAddress.Parse(advertised), IPAddress.Parse(source)));
 
     private static Hyperspace.Libp2p.PeerId New(byte seed)
     {

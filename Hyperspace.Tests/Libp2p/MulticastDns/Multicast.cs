@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Libp2p.MulticastDns;
 /// <summary>Configures multicast on the loopback interface with a dedicated port.</summary>
 internal static class Multicast
 {
-    private static readonly IPAddress Group = IPAddress.Parse("224.0.0.251");
+    public static readonly IPAddress Group = IPAddress.Parse("224.0.0.251");
 
     /// <summary>Returns mDNS options that are restricted to loopback. Skips the test if the loopback interface does not support multicast.</summary>
     public static MdnsOptions OnLoopback()
@@ -31,8 +31,7 @@ internal static class Multicast
         return new MdnsOptions
         {
             Port = port,
-            Group = Group,
-            Interfaces = [IPAddress.Loopback],
+            LoopbackOnly = true,
             QueryInterval = TimeSpan.FromSeconds(1),
         };
     }

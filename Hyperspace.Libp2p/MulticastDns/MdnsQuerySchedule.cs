@@ -1,0 +1,38 @@
+namespace Hyperspace.Libp2p.MulticastDns;
+
+/// <summary>
+/// Schedules the queries on one interface. The first query is due immediately. The interval then doubles from one second up to a maximum (RFC 6762 section
+/// 5.2). This type is not thread-safe.
+/// </summary>
+internal sealed class MdnsQuerySchedule(TimeSpan maxInterval)
+{
+    private TimeSpan _interval;
+
+    /// <summary>The time of the next query.</summary>
+    public DateTimeOffset DueAt { get; private set; } = DateTimeOffset.MinValue;
+
+    /// <summary>Returns whether a query is due, and schedules the next query if so.</summary>
+    public bool TryTake(DateTimeOffset now)
+    {
+        if (now < DueAt)
+        {
+            return false;
+        }
+
+        _interval = TimeSpan.FromTicks(Math.Min(maxInterval.Ticks, Math.Max(TimeSpan.TicksPerSecond, _interval.Ticks * 2)));
+        DueAt = now + _interval;
+        return true;
+    }
+
+    /// <summary>
+    /// Postpones a periodic query because another host sent the same query (RFC 6762 section 7.3). Responses are multicast, so one query per interval serves
+    /// the whole network.
+    /// </summary>
+    public void OnQueryReceived(DateTimeOffset now)
+    {
+        if (_interval == maxInterval)
+        {
+            DueAt = now + _interval;
+        }
+    }
+}
