@@ -1,6 +1,7 @@
 // Steps that several cases share.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { startPortMapping } from './services.mjs';
 import { happensWithin, until } from './system.mjs';
 import { Trade } from './trade.mjs';
 
@@ -115,4 +116,40 @@ export async function punchBetweenKubos(lab, relays) {
   const [carol, dave] = await Promise.all([kuboAtHome(lab, 'carol', relays), kuboAtHome(lab, 'dave', relays)]);
   await dave.kubo.connect(carol.circuit);
   lab.report.rate('kubo direct', await happensWithin(30, () => dave.kubo.isDirectlyConnectedTo(carol.kubo.id)));
+}
+
+/**
+ * Checks port mapping with one protocol against miniupnpd: two peers behind one router, a call from the internet, a router restart and shutdown.
+ * The router is symmetric and the lab has no relay, so only the mapping can carry the call.
+ */
+export async function mapPorts(lab, protocol) {
+  const router = await lab.router('router', { symmetric: true });
+  const options = { pcp: protocol !== 'UPnP', upnp: protocol === 'UPnP' };
+  // miniupnpd enables PCP and NAT-PMP together. The first byte of a request is its version.
+  if (protocol === 'NAT-PMP') await router.nft('add rule inet filter input udp dport 5351 @th,64,8 2 drop');
+  const { daemon, rules } = await startPortMapping(router, options);
+  const [alice, carol, bob] = await lab.peers([await lab.lanHost('alice', router), await lab.lanHost('carol', router), await lab.publicHost('bob')]);
+  const mapped = (peer) =>
+    until(`${peer.name} to announce a mapped address`, async () => (await peer.addresses()).find((address) => address.startsWith(`${router.multiaddr}/`)));
+  const portOf = (address) => address.split('/')[4];
+  const [address, other] = [await mapped(alice), await mapped(carol)];
+  assert.notEqual(portOf(address), portOf(other));
+  await until(`alice to report ${protocol}`, () => alice.log.includes(`is forwarded to port 7421 (${protocol})`));
+  assert.deepEqual((await rules()).match(/(?<=dnat ip to )\S+/g).sort(), [alice, carol].map((peer) => `${peer.host.address}:7421`));
+
+  await bob.cli('connect', address);
+  await (await Trade.open(alice, bob)).assertPaidOnce();
+
+  await daemon.stop();
+  await router.nft('flush chain inet filter prerouting_miniupnpd; flush chain inet filter miniupnpd');
+  await router.changeAddress();
+  await startPortMapping(router, options);
+  // A UPnP router announces nothing that the peer reads, and the next renewal is two minutes away.
+  if (protocol === 'UPnP') await alice.host.ip('addr add 192.168.1.200/24 dev eth0');
+  await lab.report.measure('router restart to new mapping', () => mapped(alice), 10);
+  assert.equal(portOf(await mapped(alice)), portOf(address));
+
+  assert.ok((await rules()).includes(`${alice.host.address}:7421`));
+  await alice.stop();
+  await until('the mapping to be deleted', async () => !(await rules()).includes(`${alice.host.address}:7421`));
 }
