@@ -43,7 +43,18 @@ internal sealed class CirclesActor : JournaledActor
         Recover<RecoveryCompleted>(_ => circles.Update(_state));
 
         Command<CircleCommands.Create>(m => Execute(_state.Create(m.Name, services.Membership.Profile, _signer), () => GetView(m.Name)));
-        Command<CircleCommands.Invite>(Invite);
+        Command<CircleCommands.Invite>(m =>
+        {
+            if (services.Rendezvous.WaitForAddressAsync() is { IsCompleted: false } waiting)
+            {
+                waiting.PipeTo(Self, Sender, success: () => new ReadyToInvite(m));
+            }
+            else
+            {
+                Invite(m);
+            }
+        });
+        Command<ReadyToInvite>(m => Invite(m.Command));
         Command<CircleCommands.Join>(m => services.Membership.JoinAsync(m.Ticket).PipeTo(Sender, success: reply => reply.ToMessage()));
         Command<CircleCommands.Promote>(m => ExecuteAndAnnounce(m.Name, _state.Promote(m, _signer), () => GetView(m.Name)));
         Command<CircleCommands.Remove>(m => ExecuteAndAnnounce(m.Name, _state.Remove(m, _signer), () => GetView(m.Name)));
@@ -87,7 +98,7 @@ internal sealed class CirclesActor : JournaledActor
         var ticket = new CircleTicket
         {
             Inviter = ByteString.CopyFrom(_services.Identity.PeerId.Bytes.Span),
-            Addresses = { _services.Membership.Profile.Addresses },
+            Addresses = { Tickets.SelectAddresses(_services.Network.ListenAddresses) },
             Secret = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tickets.SecretBytes)),
             ExpiresS = (ulong)(now + invite.Lifetime).ToUnixTimeSeconds(),
         };
@@ -146,4 +157,6 @@ internal sealed class CirclesActor : JournaledActor
             );
         }
     }
+
+    private sealed record ReadyToInvite(CircleCommands.Invite Command);
 }

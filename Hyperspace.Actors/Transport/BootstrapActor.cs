@@ -1,9 +1,13 @@
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Akka.Actor;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
@@ -11,30 +15,30 @@ namespace Hyperspace.Actors.Transport;
 /// <summary>
 /// Keeps this peer connected to the network. The actor dials the bootstrap peers at startup, and redials any disconnected bootstrap peer with backoff. The
 /// backoff is reset when this machine's network address changes. The actor also dials the peers that were saved before the last restart, until each has been
-/// reached once. Failures to reach these saved peers are not logged. If this peer loses all its connections, all saved peers are dialed again.
+/// reached once. Failures to reach these saved peers are not logged. If this peer loses all its neighbors, all saved peers are dialed again.
 /// </summary>
 internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan SaveInterval = TimeSpan.FromMinutes(1);
-
-    // An address change raises several events, so debounce them.
-    private static readonly TimeSpan AddressChangeDelay = TimeSpan.FromMilliseconds(500);
-    private readonly ISwitch _network;
-    private readonly IReadOnlyList<Multiaddr> _addresses;
+    private static readonly TimeSpan EarlySaveDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SettleDelay = TimeSpan.FromMilliseconds(500);
+    private readonly Libp2pSwitch _network;
+    private readonly PeerOptions _options;
+    private readonly IPeerDirectory _directory;
     private readonly PeersFile _file;
     private readonly ILogger _logger;
     private BootstrapBackoff _backoff = BootstrapBackoff.Initial;
     private RecentPeers _knownPeers = RecentPeers.None;
     private DialLogThrottle _failed = DialLogThrottle.None;
-    private NetworkAddressChangedEventHandler? _onAddressChanged;
+    private bool _hasNeighbors;
+    private Action? _onNetworkChanged;
     private IDisposable? _observation;
 
-    public BootstrapActor(ISwitch network, IReadOnlyList<Multiaddr> addresses, PeersFile file, ILoggerFactory loggers)
+    public BootstrapActor(Libp2pSwitch network, PeerOptions options, IPeerDirectory directory, ILoggerFactory loggers)
     {
-        _network = network;
-        _addresses = addresses;
-        _file = file;
+        (_network, _options, _directory) = (network, options, directory);
+        _file = new PeersFile(options, loggers);
         _logger = loggers.CreateLogger<BootstrapActor>();
         Receive<Check>(_ => DialMissing());
         Receive<DialCompleted>(m =>
@@ -51,14 +55,10 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
                 return;
             }
 
-            _knownPeers = _knownPeers.RecordFailure(m.Address);
-            if (_addresses.Contains(m.Address))
+            (_failed, shouldLog) = _failed.RecordFailure(m.Address, m.Error);
+            if (shouldLog)
             {
-                (_failed, shouldLog) = _failed.RecordFailure(m.Address, m.Error);
-                if (shouldLog)
-                {
-                    LogDialFailed(m.Address, m.Error);
-                }
+                LogDialFailed(m.Address, m.Error);
             }
         });
         Receive<RoundEnded>(m =>
@@ -66,16 +66,32 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
             _backoff = _backoff.Next(m.AllConnected);
             Timers.StartSingleTimer(nameof(Check), Check.Instance, _backoff.Delay);
         });
-        Receive<PeerConnected>(m => _knownPeers = _knownPeers.RecordConnected(GetTcpAddresses([m.Peer])));
+        Receive<SavedPeerFailed>(m => _knownPeers = _knownPeers.RecordFailure(m.Peer));
+        Receive<PeerConnected>(m => OnConnected(m.Peer));
+        Receive<PeerLost>(_ =>
+        {
+            if (GetNeighbors().Count == 0 && _hasNeighbors)
+            {
+                _hasNeighbors = false;
+                Timers.StartSingleTimer(nameof(Check), Check.Instance, SettleDelay);
+            }
+        });
         Receive<SavePeers>(_ => SaveConnectedPeers());
-        Receive<AddressChanged>(_ =>
+        Receive<NetworkChanged>(_ =>
         {
             _backoff = BootstrapBackoff.Initial;
-            Timers.StartSingleTimer(nameof(Check), Check.Instance, AddressChangeDelay);
+            Timers.StartSingleTimer(nameof(Check), Check.Instance, SettleDelay);
         });
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <summary>
+    /// Returns whether a connected peer is worth saving. A peer that joins the network also connects to IPFS nodes, which are not. In circles mode, strangers
+    /// are not either.
+    /// </summary>
+    public static bool IsNeighbor(PeerRecord peer, PeerOptions options, IPeerDirectory directory) =>
+        (!options.JoinsNetwork || peer.Protocols.Contains(RpcService.ProtocolId)) && MayDial(peer.Peer, options, directory);
 
     protected override void PreStart()
     {
@@ -83,69 +99,100 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         Self.Tell(Check.Instance);
         Timers.StartPeriodicTimer(nameof(SavePeers), SavePeers.Instance, SaveInterval);
         var self = Self;
-        _onAddressChanged = (_, _) => self.Tell(AddressChanged.Instance);
-        NetworkChange.NetworkAddressChanged += _onAddressChanged;
-        _observation = _network.Observe(new Observer(self));
+        _network.NetworkChanged += _onNetworkChanged = () => self.Tell(NetworkChanged.Instance);
+        _observation = _network.Observe(new Observer(self, _options.JoinsNetwork));
+
+        // A bootstrap peer that is an IPFS node would otherwise be closed when idle, and then redialed.
+        foreach (var peer in _options.Bootstrap.Select(address => address.PeerId).OfType<PeerId>())
+        {
+            _network.Protect(peer, "bootstrap", true);
+        }
     }
 
     protected override void PostStop()
     {
-        NetworkChange.NetworkAddressChanged -= _onAddressChanged;
+        _network.NetworkChanged -= _onNetworkChanged;
         _observation?.Dispose();
 
         // The network stops after the actors, so its connections are still open here.
         SaveConnectedPeers();
     }
 
+    private static bool MayDial(PeerId peer, PeerOptions options, IPeerDirectory directory) =>
+        options.Network != NetworkMode.Circles || directory.IsTrusted(peer.ToString());
+
+    private List<PeerRecord> GetNeighbors() =>
+        [.. _network.Connections.Select(c => c.Peer).Distinct().Select(_network.Find).OfType<PeerRecord>().Where(p => IsNeighbor(p, _options, _directory))];
+
+    private void OnConnected(PeerRecord peer)
+    {
+        if (!IsNeighbor(peer, _options, _directory))
+        {
+            return;
+        }
+
+        _hasNeighbors = true;
+        _knownPeers = _knownPeers.RecordConnected([new PeerAddresses(peer.Peer, peer.Addresses)]);
+
+        // Saves early, so that a peer that is killed soon after it joined can rejoin.
+        if (_options.JoinsNetwork && !Timers.IsTimerActive(nameof(OnConnected)))
+        {
+            Timers.StartSingleTimer(nameof(OnConnected), SavePeers.Instance, EarlySaveDelay);
+        }
+    }
+
     private void SaveConnectedPeers()
     {
-        _knownPeers = _knownPeers.RecordConnected(GetTcpAddresses(_network.ConnectedPeers));
+        _knownPeers = _knownPeers.RecordConnected(GetNeighbors().Select(peer => new PeerAddresses(peer.Peer, peer.Addresses)));
         _file.Write(_knownPeers);
     }
 
-    private IEnumerable<Multiaddr> GetTcpAddresses(IEnumerable<PeerId> peers) =>
-        peers.Select(peer => _network.Find(peer)?.Addresses.FirstOrDefault(IsTcp)?.WithPeer(peer)).OfType<Multiaddr>();
-
-    private static bool IsTcp(Multiaddr address) => address.WithoutPeer().Components is [_, { Protocol: "tcp" }];
-
     private void DialMissing()
     {
-        var connected = _network.ConnectedPeers.ToHashSet();
-        var missing = _addresses
-            .Where(a => a.PeerId is not { } peer || !connected.Contains(peer))
-            .Concat(_knownPeers.GetAddressesToDial(connected))
-            .Distinct()
-            .ToList();
-        DialAllAsync(missing).PipeTo(Self);
-    }
+        var (self, connected) = (Self, _network.ConnectedPeers);
+        var missing = _options.Bootstrap.Where(a => a.PeerId is not { } peer || !connected.Contains(peer)).Distinct().ToList();
+        var saved = _knownPeers
+            .GetPeersToDial(GetNeighbors().Select(peer => peer.Peer).ToHashSet())
+            .Where(peer => MayDial(peer.Peer, _options, _directory))
+            .Select(peer => peer with { Addresses = [.. peer.Addresses.Where(address => !missing.Contains(address.WithPeer(peer.Peer)))] })
+            .Where(peer => peer.Addresses.Count > 0);
+        Task.WhenAll([.. missing.Select(DialBootstrapPeerAsync), .. saved.Select(DialSavedPeerAsync)])
+            .PipeTo(self, success: results => new RoundEnded(results.All(isConnected => isConnected)));
 
-    private async Task<RoundEnded> DialAllAsync(IReadOnlyList<Multiaddr> addresses)
-    {
-        var self = Self;
-        var results = await Task.WhenAll(addresses.Select(DialAsync)).ConfigureAwait(false);
-        foreach (var result in results)
+        async Task<bool> DialBootstrapPeerAsync(Multiaddr address)
         {
-            self.Tell(result);
+            var error = await TryDialAsync(token => _network.DialAsync(address, token)).ConfigureAwait(false);
+            self.Tell(new DialCompleted(address, error));
+            return error is null;
         }
 
-        return new RoundEnded(results.All(r => r.Error is null));
+        async Task<bool> DialSavedPeerAsync(PeerAddresses peer)
+        {
+            var isConnected = await TryDialAsync(token => _network.ConnectAsync(peer, token)).ConfigureAwait(false) is null;
+            if (!isConnected)
+            {
+                self.Tell(new SavedPeerFailed(peer.Peer));
+            }
+
+            return isConnected;
+        }
     }
 
-    private async Task<DialCompleted> DialAsync(Multiaddr address)
+    private static async Task<string?> TryDialAsync(Func<CancellationToken, Task> dial)
     {
         using var deadline = new CancellationTokenSource(DialTimeout);
         try
         {
-            await _network.DialAsync(address, deadline.Token).ConfigureAwait(false);
-            return new DialCompleted(address, null);
+            await dial(deadline.Token).ConfigureAwait(false);
+            return null;
         }
         catch (OperationCanceledException)
         {
-            return new DialCompleted(address, $"timed out after {DialTimeout.TotalSeconds:0} s");
+            return $"timed out after {DialTimeout.TotalSeconds:0} s";
         }
         catch (IOException e)
         {
-            return new DialCompleted(address, (e.InnerException is SocketException socket ? socket.Message : e.Message).TrimEnd('.'));
+            return (e.InnerException is SocketException socket ? socket.Message : e.Message).TrimEnd('.');
         }
     }
 
@@ -160,20 +207,29 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         public static readonly Check Instance = new();
     }
 
-    private sealed record AddressChanged
+    private sealed record NetworkChanged
     {
-        public static readonly AddressChanged Instance = new();
+        public static readonly NetworkChanged Instance = new();
     }
 
-    private sealed record PeerConnected(PeerId Peer);
+    private sealed record PeerConnected(PeerRecord Peer);
 
-    private sealed class Observer(IActorRef actor) : ISwitchObserver
+    private sealed record PeerLost;
+
+    private sealed record SavedPeerFailed(PeerId Peer);
+
+    private sealed class Observer(IActorRef actor, bool redialsImmediately) : ISwitchObserver
     {
-        public void PeerIdentified(PeerRecord peer) => actor.Tell(new PeerConnected(peer.Peer));
+        public void PeerIdentified(PeerRecord peer) => actor.Tell(new PeerConnected(peer));
+
+        public void PeerUpdated(PeerRecord peer) => PeerIdentified(peer);
 
         public void PeerDisconnected(PeerId peer)
         {
-            // Handled in the next round, because other connections may still be open.
+            if (redialsImmediately)
+            {
+                actor.Tell(new PeerLost());
+            }
         }
     }
 

@@ -68,10 +68,11 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             Mode = options.Profile == PeerProfile.Light ? KademliaMode.Client : KademliaMode.Server,
             Validators = validators.Records,
         };
+        var table = new RoutingTableFile(options.DataDirectory, options.JoinsNetwork ? RoutingTableFile.NetworkFileName : RoutingTableFile.FileName);
         return new NetworkProtocols(
             new PingService(network, time),
             pubSub,
-            new KademliaService(network, kademlia, time, store: new RoutingTableFile(options.DataDirectory), logger: loggers.CreateLogger<KademliaService>()),
+            new KademliaService(network, kademlia, time, store: table, logger: loggers.CreateLogger<KademliaService>()),
             new RpcService(network, new RpcOptions { RootTraceMethods = TracedMethods }, time, loggers.CreateLogger<RpcService>()),
             new PeerReachability(connections, options, identity.Keys, directory, time, loggers)
         );

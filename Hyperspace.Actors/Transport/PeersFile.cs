@@ -1,5 +1,6 @@
 using System.Text;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
@@ -8,20 +9,24 @@ namespace Hyperspace.Actors.Transport;
 /// Stores the list of recently connected peers (<see cref="RecentPeers"/>) in the data directory. Storage is best effort, because this peer can run without the
 /// file.
 /// </summary>
-internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory loggers)
+internal sealed partial class PeersFile(PeerOptions options, ILoggerFactory loggers)
 {
     /// <summary>The name of the text file, which contains one multiaddr per line.</summary>
     public const string FileName = "peers";
 
-    private readonly string _path = Path.Combine(dataDirectory, FileName);
+    /// <summary>The name of the file of a peer that joins the network. With the network off, the peer does not dial the strangers in this file.</summary>
+    public const string NetworkFileName = "network-peers";
+
+    private readonly string _path = Path.Combine(options.DataDirectory, options.JoinsNetwork ? NetworkFileName : FileName);
     private readonly ILogger _logger = loggers.CreateLogger<PeersFile>();
     private string _written = "";
 
+    /// <summary>Reads the peers. A peer that joins the network for the first time starts with the peers that it had before.</summary>
     public RecentPeers Read()
     {
         try
         {
-            using var file = File.OpenRead(_path);
+            using var file = File.OpenRead(File.Exists(_path) ? _path : Path.Combine(options.DataDirectory, FileName));
             var bytes = new byte[Math.Min(file.Length, RecentPeers.MaxBytes)];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             return RecentPeers.Parse(_written = Encoding.UTF8.GetString(bytes, 0, length));
@@ -41,7 +46,7 @@ internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory log
     public void Write(RecentPeers peers)
     {
         var text = peers.ToText();
-        if (text == _written || (_written.Length == 0 && !peers.Addresses.Any()))
+        if (text == _written)
         {
             return;
         }

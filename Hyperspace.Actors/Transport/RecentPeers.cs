@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.Text;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Transport;
@@ -15,20 +15,23 @@ internal sealed record RecentPeers
     /// <summary>The maximum number of peers to store.</summary>
     public const int MaxPeers = 32;
 
+    /// <summary>The maximum number of addresses to store per peer.</summary>
+    public const int MaxAddresses = 6;
+
     /// <summary>The number of consecutive failed dials after which a saved peer is skipped.</summary>
     public const int MaxFailures = 5;
 
     /// <summary>The maximum number of bytes to read from the file.</summary>
-    public const int MaxBytes = MaxPeers * (MaxLineLength + 2);
+    public const int MaxBytes = MaxPeers * MaxAddresses * (MaxLineLength + 2);
 
     private const int MaxLineLength = 512;
 
     public static RecentPeers None { get; } = new();
 
-    private ImmutableList<Entry> Peers { get; init; } = [];
+    private ImmutableList<Entry> Entries { get; init; } = [];
 
-    /// <summary>The addresses of the peers, including the <c>/p2p/…</c> component.</summary>
-    public IEnumerable<Multiaddr> Addresses => Peers.Select(p => p.Address);
+    /// <summary>The peers and their addresses.</summary>
+    public IEnumerable<PeerAddresses> Peers => Entries.Select(entry => entry.Peer);
 
     /// <summary>Parses the output of <see cref="ToText"/>. Lines that are not valid peer addresses are skipped.</summary>
     public static RecentPeers Parse(string text)
@@ -37,48 +40,47 @@ internal sealed record RecentPeers
             .Select(line => line.Trim())
             .Where(line => line.Length <= MaxLineLength)
             .Select(line => Multiaddr.TryParse(line, out var address) ? address : null)
-            .Where(address => address is { PeerId: not null } && address.ToString().Length <= MaxLineLength)
-            .DistinctBy(address => address!.PeerId)
-            .Take(MaxPeers)
-            .Select(address => new Entry(address!, 0, false));
-        return new RecentPeers { Peers = [.. entries] };
+            .OfType<Multiaddr>()
+            .Where(address => address is { PeerId: not null, Components.Count: > 1 })
+            .GroupBy(address => address.PeerId!, address => address.WithoutPeer())
+            .Select(addresses => new Entry(Limit(new PeerAddresses(addresses.Key, [.. addresses])), 0, false));
+        return new RecentPeers { Entries = [.. entries.Where(entry => entry.Peer.Addresses.Count > 0).Take(MaxPeers)] };
     }
 
     /// <summary>Formats the peers as one address per line.</summary>
-    public string ToText() => new StringBuilder().AppendJoin('\n', Addresses).Append('\n').ToString();
+    public string ToText() => string.Concat(Peers.SelectMany(peer => peer.Addresses.Select(address => $"{address}/p2p/{peer.Peer}\n")));
 
     /// <summary>
-    /// Returns the saved addresses that should be dialed. Addresses that were already reached since startup, or that failed too often, are skipped. If no peer
-    /// is connected, returns all addresses, because the earlier failures probably mean that this machine was offline.
+    /// Returns the saved peers that should be dialed. Peers that were already reached since startup, or that failed too often, are skipped. If no peer is
+    /// connected, returns all peers, because the earlier failures probably mean that this machine was offline.
     /// </summary>
-    public IReadOnlyList<Multiaddr> GetAddressesToDial(IReadOnlySet<PeerId> connected) =>
-        [.. Peers.Where(p => connected.Count == 0 || (!p.Reached && p.Failures < MaxFailures && !connected.Contains(p.Peer))).Select(p => p.Address)];
+    public IReadOnlyList<PeerAddresses> GetPeersToDial(IReadOnlySet<PeerId> connected) =>
+        [.. Entries.Where(e => connected.Count == 0 || (!e.Reached && e.Failures < MaxFailures && !connected.Contains(e.Peer.Peer))).Select(e => e.Peer)];
 
     /// <summary>Records a failed dial.</summary>
-    public RecentPeers RecordFailure(Multiaddr address)
-    {
-        var at = Peers.FindIndex(p => p.Address.Equals(address));
-        return at < 0 ? this : this with { Peers = Peers.SetItem(at, Peers[at] with { Failures = Peers[at].Failures + 1 }) };
-    }
+    public RecentPeers RecordFailure(PeerId peer) =>
+        this with
+        {
+            Entries = Entries.ConvertAll(entry => entry.Peer.Peer == peer ? entry with { Failures = entry.Failures + 1 } : entry),
+        };
 
     /// <summary>
-    /// Moves the connected peers to the front of the list. Peers whose dials failed too often are removed. If the list is then too long, its oldest entries are
-    /// evicted.
+    /// Moves the connected peers to the front of the list and replaces their addresses. Peers whose dials failed too often are removed. If the list is then too
+    /// long, its oldest entries are evicted.
     /// </summary>
-    public RecentPeers RecordConnected(IEnumerable<Multiaddr> addresses)
+    public RecentPeers RecordConnected(IEnumerable<PeerAddresses> peers)
     {
-        var reached = addresses
-            .Where(a => a.PeerId is not null && a.ToString().Length <= MaxLineLength)
-            .Select(a => new Entry(a, 0, true))
-            .DistinctBy(p => p.Peer)
-            .ToList();
+        var reached = peers.Select(Limit).Where(peer => peer.Addresses.Count > 0).Select(peer => new Entry(peer, 0, true)).ToList();
         return reached.Count == 0
             ? this
-            : new RecentPeers { Peers = [.. reached.Concat(Peers.Where(p => p.Failures < MaxFailures)).DistinctBy(p => p.Peer).Take(MaxPeers)] };
+            : new RecentPeers { Entries = [.. reached.Concat(Entries.Where(e => e.Failures < MaxFailures)).DistinctBy(e => e.Peer.Peer).Take(MaxPeers)] };
     }
 
-    private sealed record Entry(Multiaddr Address, int Failures, bool Reached)
-    {
-        public PeerId Peer => Address.PeerId!;
-    }
+    private static PeerAddresses Limit(PeerAddresses peer) =>
+        peer with
+        {
+            Addresses = [.. AddressRanking.Diversify(peer.Addresses.Where(a => $"{a}/p2p/{peer.Peer}".Length <= MaxLineLength)).Take(MaxAddresses)],
+        };
+
+    private sealed record Entry(PeerAddresses Peer, int Failures, bool Reached);
 }

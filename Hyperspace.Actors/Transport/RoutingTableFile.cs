@@ -3,13 +3,19 @@ using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Stores the DHT routing table in the data directory. Each save replaces the whole file.</summary>
-internal sealed class RoutingTableFile(string dataDirectory) : IRoutingTableStore
+/// <summary>Stores a DHT routing table in the data directory. Each save replaces the whole file.</summary>
+internal sealed class RoutingTableFile(string dataDirectory, string fileName = RoutingTableFile.FileName) : IRoutingTableStore
 {
     /// <summary>The name of the routing table file.</summary>
     public const string FileName = "dht-peers";
 
-    private readonly string _path = Path.Combine(dataDirectory, FileName);
+    /// <summary>The name of the routing table file of a peer that joins the network. With the network off, the peer does not dial these strangers.</summary>
+    public const string NetworkFileName = "network-dht-peers";
+
+    /// <summary>The name of the file with the known servers of the public IPFS DHT.</summary>
+    public const string PublicDhtFileName = "ipfs-servers";
+
+    private readonly string _path = Path.Combine(dataDirectory, fileName);
 
     /// <inheritdoc/>
     public async ValueTask<ReadOnlyMemory<byte>?> LoadAsync(CancellationToken cancellationToken)

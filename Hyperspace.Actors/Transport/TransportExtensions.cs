@@ -82,6 +82,9 @@ public static class TransportExtensions
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
         services.AddHostedService<NetworkService>();
+        services.AddSingleton<PublicRendezvous>();
+        services.AddSingleton<IRendezvous>(s => s.GetRequiredService<PublicRendezvous>());
+        services.AddHostedService(s => s.GetRequiredService<PublicRendezvous>());
         return services;
     }
 
@@ -107,16 +110,21 @@ public static class TransportExtensions
         );
 
     /// <summary>
-    /// Joins the network and keeps this peer connected, by dialing the bootstrap peers and the peers saved before the last restart. Call this method last, so
-    /// that this peer can already serve requests when other peers discover it.
+    /// Joins the network and keeps this peer connected, through the bootstrap peers, the saved peers and the public DHT. Call this method last, so that
+    /// this peer can already serve requests when other peers discover it.
     /// </summary>
     public static AkkaConfigurationBuilder WithBootstrap(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, _, resolver) =>
             {
-                var (network, options, loggers) = (resolver.GetService<ISwitch>(), resolver.GetService<PeerOptions>(), resolver.GetService<ILoggerFactory>());
-                var file = new PeersFile(options.DataDirectory, loggers);
-                system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options.Bootstrap, file, loggers)), "bootstrap");
+                var (network, options, loggers) = (
+                    resolver.GetService<Libp2pSwitch>(),
+                    resolver.GetService<PeerOptions>(),
+                    resolver.GetService<ILoggerFactory>()
+                );
+                var directory = resolver.GetService<IPeerDirectory>();
+                system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options, directory, loggers)), "bootstrap");
+                resolver.GetService<PublicRendezvous>().Join();
             }
         );
 

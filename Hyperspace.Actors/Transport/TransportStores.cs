@@ -7,5 +7,11 @@ public static class TransportStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(PeersFile.FileName, DataFileUses.Backup | DataFileUses.Failover), new DataFile(RoutingTableFile.FileName));
+        new(
+            new DataFile(PeersFile.FileName, DataFileUses.Backup | DataFileUses.Failover),
+            new DataFile(PeersFile.NetworkFileName, DataFileUses.Backup | DataFileUses.Failover),
+            new DataFile(RoutingTableFile.FileName),
+            new DataFile(RoutingTableFile.NetworkFileName),
+            new DataFile(RoutingTableFile.PublicDhtFileName, DataFileUses.Backup | DataFileUses.Failover)
+        );
 }

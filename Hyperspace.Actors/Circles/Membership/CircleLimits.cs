@@ -30,8 +30,14 @@ internal static class CircleLimits
     /// <summary>The maximum length of a display name, in characters.</summary>
     public const int MaxDisplayNameLength = 64;
 
-    /// <summary>The maximum total size of the addresses in a ticket or a member's profile, in bytes.</summary>
+    /// <summary>The maximum total size of the addresses in a member's profile, in bytes.</summary>
     public const int MaxAddressBytes = 512;
+
+    /// <summary>The maximum total size of the addresses in a ticket, in bytes. It fits two relay addresses and a few direct ones.</summary>
+    public const int MaxTicketAddressBytes = 192;
+
+    /// <summary>The number of earlier circle keys under which a peer looks for members that missed a key rotation.</summary>
+    public const int MaxEarlierKeys = 3;
 
     /// <summary>The maximum total size of a circle's records, in bytes. Above it, the author with the most data loses the oldest records.</summary>
     public const long MaxRecordBytes = 512L * 1024 * 1024;

@@ -39,6 +39,16 @@ internal sealed partial record CirclesState(string Self)
     /// <summary>Returns whether this peer is a member of a circle.</summary>
     public bool IsActive(LocalCircle circle) => !circle.HasLeft && circle.Log.FindMember(Self) is not null;
 
+    /// <summary>Returns whether a ticket that this peer issued can still admit a peer.</summary>
+    public bool HasOpenTicket(DateTimeOffset now) =>
+        IssuedTickets.Values.Any(issued =>
+            !issued.IsUsed
+            && issued.Ticket.ExpiresAt > now
+            && Find(issued.Ticket.CircleId) is { } circle
+            && IsActive(circle)
+            && circle.Log.RemovalCount == issued.Ticket.RemovalCount
+        );
+
     /// <summary>Returns a known circle by its ID, or null.</summary>
     public LocalCircle? Find(string circleId) => Circles.Find(circle => circle.Id == circleId);
 

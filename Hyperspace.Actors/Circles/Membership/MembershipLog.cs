@@ -50,6 +50,14 @@ internal sealed class MembershipLog
     /// <summary>The current key, or null if a member must rotate the key because no key was created after all removals.</summary>
     public byte[]? Key => Current.Key;
 
+    /// <summary>The keys other than <see cref="Key"/>, newest first.</summary>
+    public IEnumerable<byte[]> EarlierKeys =>
+        _nodes
+            .Reverse()
+            .Select(node => node.Entry.Create?.Key ?? node.Entry.Rotate)
+            .Where(key => !key.IsEmpty && !key.Span.SequenceEqual(Key))
+            .Select(key => key.ToByteArray());
+
     /// <summary>The time at which an admin turned on the review of lessons, in Unix milliseconds, or null if review is off.</summary>
     public ulong? ReviewSinceMs => Current.GetReviewStart();
 

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Circles.Membership;
 
@@ -13,6 +14,17 @@ internal static class Tickets
 
     private const string Prefix = "hscircle1";
     private const int ChecksumBytes = 4;
+
+    /// <summary>Selects the addresses for a ticket, so that it covers every route to the inviter and stays short.</summary>
+    public static IEnumerable<ByteString> SelectAddresses(IEnumerable<Multiaddr> addresses)
+    {
+        var remaining = CircleLimits.MaxTicketAddressBytes;
+        foreach (var address in AddressRanking.Diversify(addresses).Where(address => address.Bytes.Length + 2 <= remaining))
+        {
+            remaining -= address.Bytes.Length + 2;
+            yield return ByteString.CopyFrom(address.Bytes.Span);
+        }
+    }
 
     /// <summary>Returns the text form of a ticket.</summary>
     public static string Format(CircleTicket ticket)

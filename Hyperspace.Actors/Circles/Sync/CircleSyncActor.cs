@@ -21,6 +21,7 @@ internal sealed record CircleServices(
     CircleRecords Records,
     CircleRecordStore Store,
     ISwitch Network,
+    IRendezvous Rendezvous,
     PeerIdentity Identity,
     HybridClock Clock,
     TimeProvider Time,
@@ -127,6 +128,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             Sync(link, pullBack: true);
         }
 
+        UpdateRendezvous();
         _services.Records.NotifyConsumers();
         if (circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
         {
@@ -163,7 +165,10 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
 
         PublishProfile();
+        UpdateRendezvous();
     }
+
+    private void UpdateRendezvous() => _services.Rendezvous.SetCircleTopics(CircleTopics.Create(State, _services.Time.GetUtcNow()));
 
     private void Sync(Link link, bool pullBack)
     {

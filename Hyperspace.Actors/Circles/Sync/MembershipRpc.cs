@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -11,12 +12,22 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.ContentRouting;
+using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Circles.Sync;
 
 /// <summary>Both sides of <c>circle.join</c>, which redeems a ticket, and of <c>circle.log</c>, which reconciles two membership logs.</summary>
-internal sealed class MembershipRpc(CurrentCircles circles, IRpc rpc, ISwitch network, ActorRegistry registry, PeerOptions options, TimeProvider time)
+internal sealed class MembershipRpc(
+    CurrentCircles circles,
+    IRpc rpc,
+    ISwitch network,
+    IRendezvous rendezvous,
+    ActorRegistry registry,
+    PeerOptions options,
+    TimeProvider time
+)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -24,7 +35,7 @@ internal sealed class MembershipRpc(CurrentCircles circles, IRpc rpc, ISwitch ne
     public event Action<string, PeerId>? PullRequested;
 
     /// <summary>This peer's current display name and addresses.</summary>
-    public MemberProfile Profile => MemberProfiles.Create(options.DisplayName, network.ListenAddresses);
+    public MemberProfile Profile => MemberProfiles.Create(options.DisplayName, AddressRanking.Diversify(network.ListenAddresses));
 
     /// <summary>Registers the RPC handlers.</summary>
     public void Serve()
@@ -59,7 +70,9 @@ internal sealed class MembershipRpc(CurrentCircles circles, IRpc rpc, ISwitch ne
         CircleJoinReply reply;
         try
         {
-            network.AddAddresses(inviter, MemberProfiles.ParseAddresses(ticket.Addresses));
+            var addresses = new PeerAddresses(inviter, [.. MemberProfiles.ParseAddresses(ticket.Addresses)]);
+            network.AddAddresses(inviter, addresses.Addresses);
+            await rendezvous.ConnectAsync(addresses, CircleTopics.GetInviterSecret(inviter)).ConfigureAwait(false);
 
             // The inviter must learn that this peer left before it can admit it again.
             foreach (var left in circles.State.Circles.Where(circle => circle.HasLeft && circle.Log.FindMember(inviter.ToString()) is not null))

@@ -1,0 +1,48 @@
+using System.Security.Cryptography;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rendezvous;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>
+/// Derives the rendezvous topics of a peer's circles. A member announces itself only under the current key, so a removed member cannot follow its addresses.
+/// It also looks under a few earlier keys, where it finds the members that were offline during a key rotation.
+/// </summary>
+internal static class CircleTopics
+{
+    /// <summary>Returns the topics, those of current keys first.</summary>
+    public static IReadOnlyList<RendezvousTopic> Create(CirclesState state, DateTimeOffset now)
+    {
+        var topics = new List<RendezvousTopic>();
+        if (state.HasOpenTicket(now))
+        {
+            topics.Add(new RendezvousTopic(GetInviterSecret(PeerId.Parse(state.Self)), IsAnnounced: true, new HashSet<PeerId>()));
+        }
+
+        foreach (var log in state.Active.Select(circle => circle.Log))
+        {
+            var others = log.Members.Select(member => member.PeerId).Where(id => id != state.Self).ToList();
+            var wanted = others
+                .Where(id => state.Relations.GetValueOrDefault(id, PeerRelation.Member) != PeerRelation.Blocked)
+                .Select(PeerId.Parse)
+                .ToHashSet();
+            if (log.Key is { } key && others.Count > 0)
+            {
+                topics.Add(new RendezvousTopic(Derive(key), IsAnnounced: true, wanted));
+            }
+
+            topics.AddRange(
+                log.EarlierKeys.Take(CircleLimits.MaxEarlierKeys).Select(earlier => new RendezvousTopic(Derive(earlier), IsAnnounced: false, wanted))
+            );
+        }
+
+        return [.. topics.OrderByDescending(topic => topic.IsAnnounced)];
+    }
+
+    /// <summary>Returns the secret under which a peer announces itself while it has an open ticket. One topic serves all its tickets.</summary>
+    public static byte[] GetInviterSecret(PeerId inviter) => [.. "hyperspace-inviter:1"u8, .. inviter.Bytes.Span];
+
+    private static byte[] Derive(byte[] circleKey) =>
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, circleKey, SHA256.HashSizeInBytes, info: "hyperspace-circle-rendezvous:1"u8.ToArray());
+}

@@ -1,0 +1,272 @@
+using Google.Protobuf;
+using Google.Protobuf.Collections;
+using Hyperspace.Libp2p.ContentRouting;
+using Hyperspace.Libp2p.Kademlia;
+using Hyperspace.Libp2p.Kademlia.Wire;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Switch;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Libp2p.Rendezvous;
+
+/// <summary>
+/// A client of the public IPFS DHT. Unlike <see cref="KademliaService"/>, it sends nothing by itself and never refreshes its routing table. It caches the
+/// servers closest to each key, so that a repeated lookup costs a few requests instead of a walk through the DHT. This type is thread-safe.
+/// </summary>
+internal sealed class PublicDhtClient : IAsyncDisposable
+{
+    private const int MaxServersPerDial = 6;
+
+    // The last requests of a walk wait for dead servers until they time out. A walk without a response for this long has probably found its result.
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WalkLifetime = TimeSpan.FromHours(1);
+    private static readonly TimeSpan IncompleteWalkLifetime = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<DhtKey, Walk> _walks = [];
+    private readonly Libp2pSwitch _switch;
+    private readonly KademliaNode _node;
+    private readonly TimeProvider _time;
+    private readonly Random _random;
+    private readonly CancellationToken _stopping;
+    private IReadOnlyList<PeerAddresses> _known = [];
+
+    public PublicDhtClient(Libp2pSwitch peers, TimeProvider time, Random random, ILogger logger, CancellationToken stopping)
+    {
+        (_switch, _time, _random, _stopping) = (peers, time, random, stopping);
+        var options = new KademliaOptions
+        {
+            ProtocolId = RendezvousOptions.DhtProtocol,
+            Mode = KademliaMode.Client,
+            Alpha = 6,
+            MaxConcurrentQueries = 4,
+            QueryTimeout = TimeSpan.FromMinutes(1),
+            MaxMessageBytes = RendezvousLimits.MaxResponseBytes,
+
+            // Servers add a provider's new addresses to its old ones.
+            MaxAddressesPerPeer = SwitchLimits.MaxAddressesPerPeer,
+        };
+        _node = new KademliaNode(peers, options, time, logger);
+    }
+
+    /// <summary>The number of servers in the routing table.</summary>
+    public int TableSize => _node.WithLock(state => state.Table.Count);
+
+    /// <summary>Adds servers from an earlier run.</summary>
+    public void Restore(IReadOnlyList<PeerAddresses> servers)
+    {
+        lock (_gate)
+        {
+            _known = servers;
+        }
+    }
+
+    /// <summary>Returns the known servers, most recently useful first. Unlike the routing table, the list does not shrink while this peer is offline.</summary>
+    public IReadOnlyList<PeerAddresses> GetKnownServers()
+    {
+        var current = _node.GetKnownPeers(RendezvousLimits.MaxSavedServers).Select(p => p with { Addresses = [.. AddressRanking.Diversify(p.Addresses)] });
+        lock (_gate)
+        {
+            return _known = [.. current.Concat(_known).DistinctBy(server => server.Peer).Take(RendezvousLimits.MaxSavedServers)];
+        }
+    }
+
+    /// <summary>Dials some known servers and the given bootstrap nodes. Returns one entry per node: null if it responded, or the cause of the failure.</summary>
+    public Task<string?[]> BootstrapAsync(IEnumerable<Multiaddr> list)
+    {
+        var servers = Sample(GetKnownServers().Where(server => !_switch.HasDialed(server.Peer)), MaxServersPerDial);
+        return Task.WhenAll([
+            .. Sample(list, 2 * MaxServersPerDial).Select(address => TryJoinAsync(() => _switch.DialAsync(address, _stopping))),
+            .. servers.Select(server => TryJoinAsync(() => _switch.ConnectAsync(server, _stopping))),
+        ]);
+    }
+
+    /// <summary>Walks to a random key. Returns the number of servers that responded.</summary>
+    public async Task<int> ExploreAsync()
+    {
+        // The key has the form of a peer id, because other implementations may parse it as one.
+        var key = _switch.LocalPeer.Bytes.ToArray();
+        lock (_gate)
+        {
+            _random.NextBytes(key.AsSpan(^32));
+        }
+
+        return (await _node.GetClosestPeersAsync(key, _stopping).ConfigureAwait(false)).Count;
+    }
+
+    /// <summary>Stores this peer's addresses under a key. Returns the number of servers that accepted them.</summary>
+    public async Task<int> ProvideAsync(byte[] key, IReadOnlyList<Multiaddr> addresses)
+    {
+        var message = KademliaMessages.AddProvider(key, new PeerAddresses(_switch.LocalPeer, addresses));
+        var walk = await WalkUntilQuietAsync(key).ConfigureAwait(false);
+        var sent = GetClosest(walk).ToDictionary(server => server, SendAsync);
+        await walk.Completion.ConfigureAwait(false);
+        await Task.WhenAll(sent.Values).ConfigureAwait(false);
+
+        // The rest of the walk, and failures, may have changed the closest servers.
+        var accepted = await Task.WhenAll([.. sent.Values, .. GetClosest(walk).Except(sent.Keys).Select(SendAsync)]).ConfigureAwait(false);
+        return accepted.Count(isAccepted => isAccepted);
+
+        async Task<bool> SendAsync(PeerId server)
+        {
+            var isAccepted = await _node.SendAsync(server, message, _stopping).ConfigureAwait(false);
+            if (!isAccepted)
+            {
+                Drop(walk, server);
+            }
+
+            return isAccepted;
+        }
+    }
+
+    /// <summary>Reads the providers of a key that have addresses. Returns the largest number of them in a response.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="wanted">The providers to return, or null for a random sample.</param>
+    /// <param name="onFound">Receives the providers of each response. Called concurrently.</param>
+    public async Task<int> FindProvidersAsync(byte[] key, IReadOnlySet<PeerId>? wanted, Action<IReadOnlyList<PeerAddresses>> onFound)
+    {
+        var walk = await WalkUntilQuietAsync(key).ConfigureAwait(false);
+        var ids = wanted?.Select(peer => ByteString.CopyFrom(peer.Bytes.Span)).ToHashSet();
+        var counts = await Task.WhenAll(Sample(GetClosest(walk), RendezvousLimits.Replicas / 2).Select(QueryAsync)).ConfigureAwait(false);
+        return counts.DefaultIfEmpty().Max();
+
+        async Task<int> QueryAsync(PeerId server)
+        {
+            if (await _node.RequestAsync(server, KademliaMessages.GetProviders(key), _stopping).ConfigureAwait(false) is not { } reply)
+            {
+                Drop(walk, server);
+                return 0;
+            }
+
+            var providers = reply.ProviderPeers.Where(provider => provider.Addrs.Count > 0 && ids?.Contains(provider.Id) != false).ToList();
+            RepeatedField<Message.Types.Peer> sample = [.. Sample(providers, ids?.Count ?? RendezvousLimits.MaxSampledProviders)];
+            onFound([.. _node.ReadAndStorePeers(sample, sample.Count).Where(provider => provider.Peer != _switch.LocalPeer && provider.Addresses.Count > 0)]);
+            return providers.Count;
+        }
+    }
+
+    /// <summary>Waits for the running walks, which end when the stopping token is canceled.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Task walks;
+        lock (_gate)
+        {
+            walks = Task.WhenAll(_walks.Values.Select(walk => walk.Completion));
+        }
+
+        await walks.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _node.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task<string?> TryJoinAsync(Func<Task<PeerId>> dial)
+    {
+        try
+        {
+            var peer = await dial().ConfigureAwait(false);
+            var reply = await _node.RequestAsync(peer, KademliaMessages.FindNode(_switch.LocalPeer.Bytes.Span), _stopping).ConfigureAwait(false);
+            return reply is null ? $"{peer} did not respond to a DHT request" : null;
+        }
+        catch (IOException e)
+        {
+            return e.Message.TrimEnd('.');
+        }
+    }
+
+    private async Task<Walk> WalkUntilQuietAsync(byte[] key)
+    {
+        var walk = GetOrStartWalk(key);
+        for (var before = 0; !walk.Completion.IsCompleted; )
+        {
+            await walk.Completion.WaitAsync(QuietPeriod, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lock (_gate)
+            {
+                if (before > 0 && before == walk.Servers.Count)
+                {
+                    return walk;
+                }
+
+                before = walk.Servers.Count;
+            }
+        }
+
+        await walk.Completion.ConfigureAwait(false);
+        return walk;
+    }
+
+    private Walk GetOrStartWalk(byte[] key)
+    {
+        var (target, now) = (DhtKey.From(key), _time.GetUtcNow());
+        lock (_gate)
+        {
+            foreach (var (old, _) in _walks.Where(entry => entry.Value.IsExpired(now)).ToList())
+            {
+                _walks.Remove(old);
+            }
+
+            if (!_walks.TryGetValue(target, out var walk))
+            {
+                walk = _walks[target] = new Walk(target, now);
+                walk.Completion = Task.Run(() => _node.LookupAsync(key, KademliaMessages.FindNode(key), null, OnReply, _stopping), CancellationToken.None);
+            }
+
+            return walk;
+
+            void OnReply(LookupReply reply, KademliaLookup lookup)
+            {
+                lock (_gate)
+                {
+                    walk.Servers.Add(reply.Peer);
+                }
+            }
+        }
+    }
+
+    private List<PeerId> GetClosest(Walk walk)
+    {
+        lock (_gate)
+        {
+            return [.. walk.Servers.OrderBy(server => DhtKey.From(server).DistanceTo(walk.Target)).Take(RendezvousLimits.Replicas)];
+        }
+    }
+
+    private void Drop(Walk walk, PeerId server)
+    {
+        lock (_gate)
+        {
+            walk.Servers.Remove(server);
+            walk.Failures++;
+        }
+    }
+
+    private T[] Sample<T>(IEnumerable<T> items, int count)
+    {
+        var all = items.ToArray();
+        lock (_gate)
+        {
+            _random.Shuffle(all);
+        }
+
+        return all[..Math.Min(count, all.Length)];
+    }
+
+    private sealed class Walk(DhtKey target, DateTimeOffset startedAt)
+    {
+        public DhtKey Target => target;
+
+        public Task Completion { get; set; } = Task.CompletedTask;
+
+        /// <summary>The servers that responded and have not failed since.</summary>
+        public HashSet<PeerId> Servers { get; } = [];
+
+        public int Failures { get; set; }
+
+        // After many failures, the remaining servers are too far from the key to store its records.
+        public bool IsExpired(DateTimeOffset now) =>
+            Completion.IsCompleted
+            && (
+                Servers.Count == 0
+                || Failures >= RendezvousLimits.Replicas / 2
+                || (now - startedAt).Duration() >= (Servers.Count < RendezvousLimits.Replicas ? IncompleteWalkLifetime : WalkLifetime)
+            );
+    }
+}
