@@ -31,7 +31,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
 
     /// <summary>Registers the protocol. Create the service before the switch starts.</summary>
     /// <param name="peers">The switch.</param>
-    /// <param name="time">The time provider, which must be the switch's.</param>
+    /// <param name="time">The time provider.</param>
     /// <param name="logger">The logger.</param>
     public HolePunchService(Libp2pSwitch peers, TimeProvider? time = null, ILogger<HolePunchService>? logger = null)
     {
@@ -127,7 +127,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
     // Called under the lock.
     private PunchSession StartSession(PeerId peer, bool isInitiator)
     {
-        var session = _sessions[peer] = new PunchSession(peer, isInitiator, _time);
+        var session = _sessions[peer] = new PunchSession(peer, isInitiator, _switch.GetConnections(peer), _time);
         _tasks.Run(() => FinishAsync(session));
         return session;
     }
@@ -218,7 +218,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
             if (!connection.RemoteAddress.IsRelayed)
             {
                 // An older direct connection may be dead, which would be why the peer came through a relay.
-                if (_sessions.TryGetValue(connection.RemotePeer, out var session) && connection.StartedAt >= session.StartedAt)
+                if (_sessions.TryGetValue(connection.RemotePeer, out var session) && !session.Existing.Contains(connection))
                 {
                     session.End();
                 }

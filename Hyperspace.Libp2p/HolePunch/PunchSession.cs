@@ -1,4 +1,5 @@
 using System.Net;
+using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.HolePunch;
 
@@ -12,9 +13,9 @@ internal sealed class PunchSession : IAsyncDisposable
     private readonly CancellationTokenSource _dials = new();
     private readonly ITimer _expiry;
 
-    public PunchSession(PeerId peer, bool isInitiator, TimeProvider time)
+    public PunchSession(PeerId peer, bool isInitiator, IReadOnlyList<PeerConnection> existing, TimeProvider time)
     {
-        (Peer, IsInitiator, StartedAt, Token) = (peer, isInitiator, time.GetTimestamp(), _dials.Token);
+        (Peer, IsInitiator, Existing, Token) = (peer, isInitiator, existing, _dials.Token);
         _expiry = time.CreateTimer(_ => End(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -23,8 +24,8 @@ internal sealed class PunchSession : IAsyncDisposable
     /// <summary>Whether this peer sends SYNC, which makes it the server of the direct connection.</summary>
     public bool IsInitiator { get; }
 
-    /// <summary>The timestamp at which the session started.</summary>
-    public long StartedAt { get; }
+    /// <summary>The connections to the peer when the session started.</summary>
+    public IReadOnlyList<PeerConnection> Existing { get; }
 
     /// <summary>The remote peer's endpoints in the latest attempt.</summary>
     public IReadOnlyList<IPEndPoint> Targets { get; set; } = [];
