@@ -44,15 +44,9 @@ internal sealed class PeerReachability : IAsyncDisposable
     /// <summary>The AutoNAT client, which reports whether other peers can dial this peer.</summary>
     public AutoNatClient AutoNat => _autoNat;
 
-    /// <summary>Starts mDNS discovery, relay reservations and AutoNAT probes. Call this method once the network is listening.</summary>
+    /// <summary>Starts port mapping, relay reservations and AutoNAT probes. Call this method once the network is listening.</summary>
     public void Start()
     {
-        if (_options.UsesMdns)
-        {
-            var mdns = new MdnsOptions { LoopbackOnly = _options.IsLoopbackOnly, RequiredProtocol = RpcService.ProtocolId };
-            _mdns = MdnsDiscovery.Start(_network, mdns, _time, _loggers.CreateLogger<MdnsDiscovery>());
-        }
-
         if (_options.UsesPortMapping)
         {
             _portMapping = PortMappingService.Start(_network, _time, _loggers.CreateLogger<PortMappingService>());
@@ -60,6 +54,16 @@ internal sealed class PeerReachability : IAsyncDisposable
 
         _relays.Start();
         _autoNat.Start();
+    }
+
+    /// <summary>Starts mDNS discovery. Call this method once the actors can serve requests, because local peers connect immediately.</summary>
+    public void StartMdns()
+    {
+        if (_options.UsesMdns)
+        {
+            var mdns = new MdnsOptions { LoopbackOnly = _options.IsLoopbackOnly, RequiredProtocol = RpcService.ProtocolId };
+            _mdns = MdnsDiscovery.Start(_network, mdns, _time, _loggers.CreateLogger<MdnsDiscovery>());
+        }
     }
 
     public async ValueTask DisposeAsync()

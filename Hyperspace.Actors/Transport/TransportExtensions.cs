@@ -125,6 +125,7 @@ public static class TransportExtensions
                 var directory = resolver.GetService<IPeerDirectory>();
                 system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options, directory, loggers)), "bootstrap");
                 resolver.GetService<PublicRendezvous>().Join();
+                resolver.GetService<NetworkProtocols>().Reachability.StartMdns();
             }
         );
 

@@ -19,6 +19,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     private const int InstanceLength = 40;
     private const string InstanceAlphabet = "abcdefghijklmnopqrstuvwxyz0123456789";
     private static readonly TimeSpan DialStagger = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(500);
 
     private readonly Libp2pSwitch _switch;
     private readonly MdnsOptions _options;
@@ -26,7 +27,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
     private readonly MdnsDialHistory _history;
-    private readonly Channel<MdnsDiscoveredPeer> _dials;
+    private readonly Channel<(MdnsDiscoveredPeer Found, long At)> _dials;
     private readonly Dictionary<string, MdnsLink> _links = [];
     private readonly WakeSignal _wake = new();
     private readonly CancellationTokenSource _stop = new();
@@ -37,7 +38,9 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     {
         (_switch, _options, _time, _logger) = (peers, options, time, logger);
         _history = new MdnsDialHistory(options.MaxPeers);
-        _dials = Channel.CreateBounded<MdnsDiscoveredPeer>(new BoundedChannelOptions(options.MaxPeers) { FullMode = BoundedChannelFullMode.DropOldest });
+        _dials = Channel.CreateBounded<(MdnsDiscoveredPeer, long)>(
+            new BoundedChannelOptions(options.MaxPeers) { FullMode = BoundedChannelFullMode.DropOldest }
+        );
         peers.NetworkChanged += OnNetworkChanged;
         _running = Task.WhenAll([Task.Run(FollowInterfacesAsync), .. Enumerable.Range(0, MdnsLimits.MaxDials).Select(_ => Task.Run(DialLoopAsync))]);
     }
@@ -155,7 +158,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
             }
             else if (_history.TryDial(found, _time.GetUtcNow()))
             {
-                _dials.Writer.TryWrite(found);
+                _dials.Writer.TryWrite((found, _time.GetTimestamp()));
             }
         }
     }
@@ -164,12 +167,18 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     {
         try
         {
-            await foreach (var found in _dials.Reader.ReadAllAsync(_stop.Token).ConfigureAwait(false))
+            await foreach (var (found, at) in _dials.Reader.ReadAllAsync(_stop.Token).ConfigureAwait(false))
             {
+                // Two peers discover each other at the same moment, and dials between two listen ports can collide. The lower peer id dials first.
+                if (_switch.LocalPeer.Bytes.Span.SequenceCompareTo(found.Peer.Bytes.Span) > 0 && HeadStart - _time.GetElapsedTime(at) is { Ticks: > 0 } wait)
+                {
+                    await Task.Delay(wait, _time, _stop.Token).ConfigureAwait(false);
+                }
+
                 try
                 {
                     await StaggeredRace
-                        .RunAsync([.. found.Addresses.Select(a => CreateDial(a.WithPeer(found.Peer)))], DialStagger, _time, _ => { }, _stop.Token)
+                        .RunAsync([.. found.Addresses.Select(a => CreateDial(a, found.Peer))], DialStagger, _time, _ => { }, _stop.Token)
                         .ConfigureAwait(false);
                 }
                 catch (IOException e)
@@ -184,5 +193,5 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    private Func<CancellationToken, Task<PeerId>> CreateDial(Multiaddr address) => token => _switch.DialAsync(address, token);
+    private Func<CancellationToken, Task<PeerConnection>> CreateDial(Multiaddr address, PeerId peer) => token => _switch.DialDirectAsync(address, peer, token);
 }

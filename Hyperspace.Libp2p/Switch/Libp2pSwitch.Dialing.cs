@@ -32,6 +32,13 @@ public sealed partial class Libp2pSwitch
         return connection.RemotePeer;
     }
 
+    /// <summary>Dials an address without <c>/p2p</c>, unless a direct connection to the peer exists. No relayed connection prevents the dial.</summary>
+    /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
+    internal Task<PeerConnection> DialDirectAsync(Multiaddr address, PeerId peer, CancellationToken cancellationToken) =>
+        FindDirectConnection(peer) is { } existing
+            ? Task.FromResult(existing)
+            : ShareDialAsync($"{address} {peer}", () => ConnectAsync(address, peer), cancellationToken);
+
     /// <summary>Connects to a peer using its known addresses. Relay addresses are skipped if a relayed connection already exists.</summary>
     private Task<PeerConnection> DialPeerAsync(PeerId peer, CancellationToken cancellationToken) =>
         ShareDialAsync(peer.ToString(), () => ConnectAsync(peer), cancellationToken);

@@ -4,6 +4,7 @@ using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.MulticastDns;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Tests.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.MulticastDns;
@@ -55,6 +56,21 @@ public class MdnsDiscoveryTests
         Volatile.Write(ref interfaces, []);
         first.Switch.OnNetworkChanged();
         await Eventually.TrueAsync(() => first.Switch.Connectivity.Find(ConnectivityStep.Mdns) is { Succeeded: false });
+    }
+
+    [SkippableFact]
+    public async Task Discovered_peer_is_dialed_although_an_unlimited_circuit_exists()
+    {
+        var options = Multicast.OnLoopback();
+        await using var relay = (await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = default })).Peer;
+        await using var target = await RelayPeer.StartAsync();
+        await using var dialer = await RelayPeer.StartAsync();
+        await dialer.Switch.DialAsync(await target.ListenAtAsync(relay.Address));
+        await target.Switch.ListenAsync(Multiaddr.Parse("/ip4/127.0.0.1/tcp/0"));
+
+        await using var one = MdnsDiscovery.Start(target.Switch, options);
+        await using var two = MdnsDiscovery.Start(dialer.Switch, options);
+        await Eventually.TrueAsync(() => dialer.Switch.FindDirectConnection(target.PeerId) is not null);
     }
 
     [Fact]
