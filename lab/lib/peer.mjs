@@ -82,7 +82,8 @@ export class Peer {
   /** Returns the end of the log and the output of `doctor`, for a failure report. */
   async describe() {
     const doctor = await this.host.exec([...this.#program, 'doctor'], { env: this.env, check: false });
-    const tail = this.log.trimEnd().split('\n').slice(-25).map((line) => line.slice(0, 300));
+    const entries = this.log.trimEnd().split('\n').filter((line) => !/^(ready|api|listen) /.test(line));
+    const tail = entries.slice(-25).map((line) => line.slice(0, 400));
     return [`--- ${this.name} (${this.id}, ${this.host.address}): log`, ...tail, `--- ${this.name}: doctor`, doctor].join('\n');
   }
 
