@@ -96,7 +96,7 @@ internal static class TcpSockets
         }
     }
 
-    /// <summary>Lets sockets that also call this method bind the socket's port. Call it on a listener only after binding, so that its bind is exclusive.</summary>
+    /// <summary>Lets other sockets that call this method bind the same port. Call it on a listener after binding, so that its bind is exclusive.</summary>
     public static void SharePort(Socket socket) => socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
 
     /// <summary>Binds a socket to the address and starts listening.</summary>
