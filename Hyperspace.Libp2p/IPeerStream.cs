@@ -9,6 +9,15 @@ public interface IPeerStream : IAsyncDisposable
     /// <summary>The protocol id negotiated by multistream-select.</summary>
     string Protocol { get; }
 
+    /// <summary>The remaining data and time of the limited circuit that carries the stream, or null if the connection has no limits.</summary>
+    CircuitAllowance? Allowance => null;
+
+    /// <summary>
+    /// A token that is canceled when the stream's connection has been replaced or is about to expire. A long-lived stream should then be closed and opened
+    /// again, because a replaced connection closes only once it is idle.
+    /// </summary>
+    CancellationToken MoveRequested => CancellationToken.None;
+
     /// <summary>Reads into the buffer and returns the number of bytes read, or 0 if the remote peer has closed its write side.</summary>
     /// <exception cref="IOException">The stream was reset or the connection was closed.</exception>
     ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default);

@@ -114,7 +114,9 @@ internal sealed class CirclesActor : JournaledActor
         Execute(decision, (IActorRef replyTo) =>
         {
             var reply = createReply();
-            var members = _services.Network.ConnectedPeers.Where(peer => circle!.Log.FindMember(peer.ToString()) is not null);
+            var members = _services
+                .Network.ConnectedPeers.Union(_services.Network.LimitedPeers)
+                .Where(peer => circle!.Log.FindMember(peer.ToString()) is not null);
             Task.WhenAll(members.Select(peer => AnnounceAsync(circle!.Id, peer))).PipeTo(replyTo, success: () => reply);
         });
     }

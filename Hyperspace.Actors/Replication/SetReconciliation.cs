@@ -55,6 +55,11 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <summary>Returns the next request to send, or null if the sync is finished or aborted.</summary>
     public SetSyncRequest? NextRequest()
     {
+        if (_requested.Count >= maxRequestedIds)
+        {
+            _prefixes.Clear();
+        }
+
         if (Failure is not null || (_prefixes.Count == 0 && _wanted.Count == 0))
         {
             return null;
@@ -115,14 +120,14 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     public bool WasRequested(string id) => _requested.Contains(id);
 
     /// <summary>Adds a summary of the stored ids for each requested id prefix to a sync reply. Stops when the reply reaches its size limit.</summary>
-    public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply)
+    public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply, int maxBytes = MaxReplyBytes)
     {
         var bytes = 0;
         foreach (var prefix in request.Prefixes)
         {
             var range = ids.Describe(prefix.Span);
             bytes += range.CalculateSize();
-            if (bytes > MaxReplyBytes && reply.Ranges.Count > 0)
+            if (bytes > maxBytes && reply.Ranges.Count > 0)
             {
                 break;
             }
@@ -135,17 +140,19 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <param name="request">The request, which must be valid.</param>
     /// <param name="ids">The ids in the local set.</param>
     /// <param name="find">A function that finds the requested records up to a size limit, and also returns the number of ids that it looked up.</param>
+    /// <param name="maxBytes">The size limit for each of the two parts of the reply.</param>
     public static SetSyncReply CreateReply(
         SetSyncRequest request,
         IdSet ids,
-        Func<IReadOnlyList<byte[]>, int, (IReadOnlyList<SignedEnvelope> Found, int LookedFor)> find
+        Func<IReadOnlyList<byte[]>, int, (IReadOnlyList<SignedEnvelope> Found, int LookedFor)> find,
+        int maxBytes = MaxReplyBytes
     )
     {
         var reply = new SetSyncReply();
-        AddRanges(ids, request, reply);
+        AddRanges(ids, request, reply, maxBytes);
         if (request.Want.Count > 0)
         {
-            var (found, lookedFor) = find([.. request.Want.Select(id => id.ToByteArray())], MaxReplyBytes);
+            var (found, lookedFor) = find([.. request.Want.Select(id => id.ToByteArray())], maxBytes);
             reply.Envelopes.AddRange(found.Select(record => UnsafeByteOperations.UnsafeWrap(record.Bytes)));
             reply.LookedFor = (uint)lookedFor;
         }

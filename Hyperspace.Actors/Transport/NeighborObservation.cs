@@ -38,6 +38,14 @@ internal sealed class NeighborObservation : ISwitchObserver, IDisposable
         }
     }
 
+    public void LimitedPeerIdentified(PeerRecord peer)
+    {
+        if (_isNeighbor(peer))
+        {
+            _observer.LimitedPeerIdentified(peer);
+        }
+    }
+
     public void PeerDisconnected(PeerId peer)
     {
         lock (_gate)

@@ -49,6 +49,9 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
         }
     }
 
+    public IReadOnlyCollection<PeerId> LimitedPeers =>
+        [.. network.LimitedPeers.Where(peer => IsAdmitted(peer) && network.Find(peer) is { } record && RunsHyperspace(record))];
+
     /// <summary>Returns whether a peer reported a Hyperspace protocol in Identify.</summary>
     public static bool RunsHyperspace(PeerRecord peer) => peer.Protocols.Any(protocol => protocol.StartsWith("/hyperspace/", StringComparison.Ordinal));
 
@@ -82,6 +85,14 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
         protocols.Count > 0 && IsRestricted(protocols[0]) && !IsAdmitted(peer)
             ? Task.FromException<IPeerStream>(NotAMember(peer))
             : network.OpenStreamAsync(peer, protocols, runOnLimited, cancellationToken);
+
+    public Task<IPeerStream> OpenMessageStreamAsync(PeerId peer, string protocol, int messageBytes, CancellationToken cancellationToken = default) =>
+        IsRestricted(protocol) && !IsAdmitted(peer)
+            ? Task.FromException<IPeerStream>(NotAMember(peer))
+            : network.OpenMessageStreamAsync(peer, protocol, messageBytes, cancellationToken);
+
+    public Task<bool> WaitForUnlimitedPathAsync(PeerId peer, CancellationToken cancellationToken = default) =>
+        network.WaitForUnlimitedPathAsync(peer, cancellationToken);
 
     public Task DisconnectAsync(PeerId peer) => network.DisconnectAsync(peer);
 

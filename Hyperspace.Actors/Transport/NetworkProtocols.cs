@@ -36,6 +36,18 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     // Trace only tool calls. Synchronization traffic would flood the trace collector.
     private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
 
+    // Background synchronization would use up a limited circuit within seconds.
+    private static readonly HashSet<string> BulkMethods =
+    [
+        RpcMethods.RecordsSync,
+        RpcMethods.TrajectoriesSync,
+        RpcMethods.MatrixSync,
+        RpcMethods.MemorySync,
+        RpcMethods.MemoryMissing,
+        RpcMethods.MemoryOwn,
+        RpcMethods.MemoryPut,
+    ];
+
     public static NetworkProtocols Create(
         ISwitch network,
         Libp2pSwitch connections,
@@ -73,7 +85,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             new PingService(network, time),
             pubSub,
             new KademliaService(network, kademlia, time, store: table, logger: loggers.CreateLogger<KademliaService>()),
-            new RpcService(network, new RpcOptions { RootTraceMethods = TracedMethods }, time, loggers.CreateLogger<RpcService>()),
+            new RpcService(network, new RpcOptions { RootTraceMethods = TracedMethods, BulkMethods = BulkMethods }, time, loggers.CreateLogger<RpcService>()),
             new PeerReachability(connections, options, identity.Keys, directory, time, loggers)
         );
     }

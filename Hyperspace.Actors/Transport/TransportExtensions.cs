@@ -46,6 +46,7 @@ public static class TransportExtensions
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
                     AgentVersion = s.GetRequiredService<PeerOptions>().AgentVersion,
                     OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId },
+                    NeighborProtocol = RpcService.ProtocolId,
                     TimeProvider = s.GetRequiredService<TimeProvider>(),
                     LoggerFactory = s.GetRequiredService<ILoggerFactory>(),
                 },

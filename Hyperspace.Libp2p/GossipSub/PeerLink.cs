@@ -52,7 +52,8 @@ internal sealed class PeerLink(
                     first = false;
                     delay = options.ReopenDelay;
                     openedAt = options.TimeProvider.GetTimestamp();
-                    await WriteUntilBrokenAsync(stream).ConfigureAwait(false);
+                    await WriteUntilMovedAsync(stream).ConfigureAwait(false);
+                    continue;
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -97,16 +98,19 @@ internal sealed class PeerLink(
         return await network.OpenStreamAsync(Peer, GossipSubProtocol.Ids, linked.Token).ConfigureAwait(false);
     }
 
-    private async Task WriteUntilBrokenAsync(IPeerStream stream)
+    /// <summary>Writes queued frames until a better connection replaces the stream's connection. Throws if the stream fails.</summary>
+    private async Task WriteUntilMovedAsync(IPeerStream stream)
     {
+        var (moveRequested, isMoved) = (stream.MoveRequested, false);
         using var broken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var watch = WatchForResetAsync(stream, broken);
+        using var wake = CancellationTokenSource.CreateLinkedTokenSource(broken.Token, moveRequested);
         var buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
         try
         {
-            while (true)
+            while (!moveRequested.IsCancellationRequested)
             {
-                await Queue.WaitForItemsAsync(broken.Token).ConfigureAwait(false);
+                await Queue.WaitForItemsAsync(wake.Token).ConfigureAwait(false);
                 var used = 0;
                 while (Queue.TryTake(out var frame, out var message))
                 {
@@ -138,11 +142,21 @@ internal sealed class PeerLink(
 
                 await FlushAsync(stream, buffer.AsMemory(0, used), broken.Token).ConfigureAwait(false);
             }
+
+            isMoved = true;
+        }
+        catch (OperationCanceledException) when (!broken.IsCancellationRequested)
+        {
+            isMoved = true;
         }
         finally
         {
             await broken.CancelAsync().ConfigureAwait(false);
-            stream.Reset();
+            if (!isMoved)
+            {
+                stream.Reset();
+            }
+
             ArrayPool<byte>.Shared.Return(buffer);
             await watch.ConfigureAwait(false);
         }

@@ -7,7 +7,7 @@ namespace Hyperspace.Libp2p.Kademlia;
 internal sealed class StreamPool : IAsyncDisposable
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<PeerId, (IPeerStream Stream, DateTimeOffset Since)> _idle = [];
+    private readonly Dictionary<PeerId, IdleStream> _idle = [];
     private readonly int _maxStreams;
     private readonly TimeSpan _maxIdle;
     private readonly TimeProvider _time;
@@ -27,18 +27,31 @@ internal sealed class StreamPool : IAsyncDisposable
     /// <summary>Removes and returns the idle stream to a peer, or returns null if there is none.</summary>
     public IPeerStream? Take(PeerId peer)
     {
+        IdleStream idle;
         lock (_gate)
         {
-            return _idle.Remove(peer, out var idle) && _time.GetUtcNow() - idle.Since < _maxIdle ? idle.Stream : null;
+            if (!_idle.Remove(peer, out idle))
+            {
+                return null;
+            }
         }
+
+        if (_time.GetUtcNow() - idle.Since < _maxIdle && !idle.MoveRequested.IsCancellationRequested)
+        {
+            return idle.Stream;
+        }
+
+        _ = CloseAsync([idle.Stream]);
+        return null;
     }
 
     /// <summary>Returns a stream to the pool after its last response was read in full. The stream is closed if the pool cannot hold it.</summary>
     public async ValueTask ReturnAsync(IPeerStream stream)
     {
+        var idle = new IdleStream(stream, _time.GetUtcNow(), stream.MoveRequested);
         lock (_gate)
         {
-            if (!_disposed && _idle.Count < _maxStreams && _idle.TryAdd(stream.RemotePeer, (stream, _time.GetUtcNow())))
+            if (!_disposed && _idle.Count < _maxStreams && _idle.TryAdd(stream.RemotePeer, idle))
             {
                 return;
             }
@@ -88,4 +101,6 @@ internal sealed class StreamPool : IAsyncDisposable
             return [.. expired.Select(i => i.Value.Stream)];
         }
     }
+
+    private readonly record struct IdleStream(IPeerStream Stream, DateTimeOffset Since, CancellationToken MoveRequested);
 }

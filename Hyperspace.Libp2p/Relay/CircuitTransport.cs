@@ -52,7 +52,7 @@ internal sealed class CircuitTransport : ITransport
         var (stream, limit) = await RelayClient.ConnectAsync(relay, target, cancellationToken).ConfigureAwait(false);
         var opened = new CircuitStream(stream);
         _ = ProtectRelayAsync(circuit.Relay, opened, relay.ClosedToken);
-        return new RawConnection(opened, address.WithoutPeer(), limit.IsLimited);
+        return new RawConnection(opened, address.WithoutPeer(), limit.Start(_time));
     }
 
     /// <inheritdoc/>
@@ -106,7 +106,8 @@ internal sealed class CircuitTransport : ITransport
             throw new IOException($"Peer {circuit.Relay} cannot be both the relay and an endpoint of a circuit.");
         }
 
-        if (_switch.FindDirectConnection(circuit.Relay) is { } connected)
+        // A connection that awaits a ping may be dead. The dial below reuses it if it responds.
+        if (_switch.FindDirectConnection(circuit.Relay) is { HasPendingProbe: false } connected)
         {
             return connected;
         }
@@ -133,7 +134,9 @@ internal sealed class CircuitTransport : ITransport
             }
         }
 
-        throw new IOException($"Relay {circuit.Relay} is unreachable{(failure is null ? "." : $": {failure.Message}")}", failure);
+        return _switch.FindDirectConnection(circuit.Relay) is { IsSilent: false } responsive
+            ? responsive
+            : throw new IOException($"Relay {circuit.Relay} is unreachable{(failure is null ? "." : $": {failure.Message}")}", failure);
     }
 
     /// <summary>Handles a STOP request for an inbound circuit. The stream carries the circuit until the relayed connection closes.</summary>
@@ -153,7 +156,7 @@ internal sealed class CircuitTransport : ITransport
             }
 
             circuit = new CircuitStream(stop);
-            var raw = new RawConnection(circuit, GetCircuitAddress(stop.Connection), limit.IsLimited)
+            var raw = new RawConnection(circuit, GetCircuitAddress(stop.Connection), limit.Start(_time))
             {
                 Handshake = async upgrade =>
                 {

@@ -6,9 +6,19 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>Handles one inbound RPC stream: reads the request, runs the handler, and writes the response frames and the final status.</summary>
-internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceBudget traces, TimeProvider time, ILogger logger)
+internal sealed class InboundCall(
+    IPeerStream stream,
+    ISwitch @switch,
+    MovingCalls moves,
+    RpcOptions options,
+    TraceBudget traces,
+    TimeProvider time,
+    ILogger logger
+)
 {
+    private const int EndFrameBytes = 3;
     private static readonly TimeSpan ErrorTimeout = TimeSpan.FromSeconds(5);
+    private MovableResponse? _movable;
     private bool _insideFrame;
 
     // Set when the call completes or the caller aborts it, whichever happens first.
@@ -24,10 +34,41 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
     /// <summary>Handles the call. If the stream fails or stalls, this method throws and the switch resets the stream.</summary>
     public async Task ServeAsync(ConcurrentDictionary<string, RpcHandler> handlers, CancellationToken stopping, CancellationToken cancellationToken)
     {
+        try
+        {
+            await RespondAsync(handlers, stopping, cancellationToken).ConfigureAwait(false);
+        }
+        catch when (_movable is not null)
+        {
+            // The switch resets only the stream on which the call arrived.
+            _movable.Reset();
+            throw;
+        }
+        finally
+        {
+            await (_movable?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+        }
+    }
+
+    private async Task RespondAsync(ConcurrentDictionary<string, RpcHandler> handlers, CancellationToken stopping, CancellationToken cancellationToken)
+    {
         RpcException failure;
         try
         {
             var request = await ReadRequestAsync(stopping, cancellationToken).ConfigureAwait(false);
+            if (request.Resume != 0)
+            {
+                await moves.ResumeAsync(stream, request.Resume).ConfigureAwait(false);
+                return;
+            }
+
+            if (stream.Allowance is not null)
+            {
+                // The call can outlive this connection, so the connection's token must not cancel it.
+                stream = _movable = new MovableResponse(stream, @switch, moves, time);
+                cancellationToken = CancellationToken.None;
+            }
+
             var handler = handlers.GetValueOrDefault(request.Method)
                 ?? throw new RpcException(RpcStatus.Unimplemented, $"The peer does not implement method '{request.Method}'.");
             await RunAsync(request, handler, stopping, cancellationToken).ConfigureAwait(false);
@@ -114,7 +155,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
     {
         var allowed = RpcFrames.GetTimeout(request, options);
         using var timer = new TimedCancellation(allowed, time, stopping, cancellationToken);
-        var call = new RpcCall(stream.RemotePeer, request.Method, request.Payload.Memory, time.GetUtcNow() + allowed);
+        var call = new RpcCall(stream.RemotePeer, request.Method, request.Payload.Memory, time.GetUtcNow() + allowed) { LimitedPath = _movable?.Path };
         var callerWatch = WatchCallerAsync(timer);
         try
         {
@@ -180,6 +221,10 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
                 }
 
                 last = RpcFrames.EncodePayload(frame);
+                if (_movable is not null)
+                {
+                    await _movable.EnsureFitsAsync(last.Length + EndFrameBytes, timer.Token).ConfigureAwait(false);
+                }
             }
         }
         catch (Exception e) when (next.IsFaulted && e is not RpcException)

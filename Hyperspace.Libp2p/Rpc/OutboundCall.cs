@@ -65,7 +65,11 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         _timer = new TimedCancellation(deadline, time, stopping, cancellationToken);
         try
         {
-            _stream = await @switch.OpenStreamAsync(peer, [RpcService.ProtocolId], _timer.Token).ConfigureAwait(false);
+            _stream = await (
+                options.BulkMethods.Contains(method)
+                    ? @switch.OpenStreamAsync(peer, [RpcService.ProtocolId], _timer.Token)
+                    : @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, payload.Length + method.Length, _timer.Token)
+            ).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
@@ -102,6 +106,9 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                     case Response.FrameOneofCase.Error:
                         _ended = true;
                         throw RpcFrames.ToException(response.Error);
+                    case Response.FrameOneofCase.Move:
+                        await ResumeAsync(response.Move).ConfigureAwait(false);
+                        break;
                     case Response.FrameOneofCase.None:
                         break;
                 }
@@ -114,12 +121,29 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             _status = e.Status.ToString();
             throw;
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
             var failure = TranslateException(e);
             _status = (failure as RpcException)?.Status.ToString() ?? _status;
             throw failure;
         }
+    }
+
+    /// <summary>Continues reading the response on a new stream, because the callee has left a limited circuit.</summary>
+    private async Task ResumeAsync(Move move)
+    {
+        if (_stream is not { Allowance: not null } old || move.NextFrameBytes > options.MaxFrameBytes + RpcFrames.Overhead)
+        {
+            throw new RpcException(RpcStatus.Internal, "The peer sent an invalid request to move the call to another connection.");
+        }
+
+        await _sending.ConfigureAwait(false);
+
+        // Close the old stream first, because its circuit may have to close before a new one can open.
+        _stream = null;
+        await old.DisposeAsync().ConfigureAwait(false);
+        _stream = await @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, (int)move.NextFrameBytes, _timer!.Token).ConfigureAwait(false);
+        _sending = _stream.WriteAsync(RpcFrames.EncodeResume(method, move.Token), _timer.Token).AsTask();
     }
 
     /// <summary>Closes the stream if the call is complete. Otherwise resets the stream, which cancels the call on the remote peer.</summary>
@@ -144,6 +168,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private Exception TranslateException(Exception e) =>
         e switch
         {
+            PathTooSmallException => new RpcException(RpcStatus.PathTooSmall, e.Message, e),
             MessageTooLargeException => new RpcException(RpcStatus.ResourceExhausted, $"The peer's response is too large: {e.Message}", e),
             MessageFramingException or InvalidProtocolBufferException => new RpcException(
                 RpcStatus.Internal,

@@ -30,6 +30,12 @@ public static class RpcLimits
     /// <summary>The timeout for receiving the complete request after the caller opens the stream.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>The time that a callee waits for the caller to resume a call that has left a limited circuit.</summary>
+    public static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The maximum number of new circuits that a callee requests for one response frame.</summary>
+    public const int MaxMovesPerFrame = 8;
+
     /// <summary>
     /// The maximum number of inbound calls per minute that are traced for one calling peer. Without this limit, the caller alone would decide how many calls
     /// are traced.

@@ -26,6 +26,9 @@ public sealed record RpcOptions
     /// </summary>
     public IReadOnlySet<string> RootTraceMethods { get; init; } = new HashSet<string>();
 
+    /// <summary>The methods that transfer bulk data in the background. They are never called over a limited circuit.</summary>
+    public IReadOnlySet<string> BulkMethods { get; init; } = new HashSet<string>();
+
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;
 }

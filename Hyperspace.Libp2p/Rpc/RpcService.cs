@@ -23,6 +23,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly TraceBudget _traces;
+    private readonly MovingCalls _moves = new();
     private readonly ConcurrentDictionary<string, RpcHandler> _handlers = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
@@ -41,7 +42,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
         _traces = new TraceBudget(_time);
 
         // The switch resets excess streams without a status. Set its limit higher so that the first calls over the RPC limit still receive one.
-        _switch.Handle(ProtocolId, ServeAsync, _options.MaxCallsPerPeer + 32);
+        _switch.Handle(ProtocolId, ServeAsync, _options.MaxCallsPerPeer + 32, runOnLimited: true);
     }
 
     /// <summary>The number of in-flight inbound calls.</summary>
@@ -127,7 +128,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
 
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        var call = new InboundCall(stream, _options, _traces, _time, _logger);
+        var call = new InboundCall(stream, _switch, _moves, _options, _traces, _time, _logger);
         var refusal = Admit(stream.RemotePeer);
         if (refusal is not null)
         {

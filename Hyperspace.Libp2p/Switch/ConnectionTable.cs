@@ -37,6 +37,18 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         }
     }
 
+    /// <summary>The peers that have only limited relay connections.</summary>
+    public IReadOnlyCollection<PeerId> LimitedPeers
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _peers.Where(p => p.Value.Epoch == 0).Select(p => p.Key).ToHashSet();
+            }
+        }
+    }
+
     /// <summary>All open connections.</summary>
     public IReadOnlyCollection<PeerConnection> All
     {
@@ -123,16 +135,13 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         }
     }
 
-    /// <summary>
-    /// Returns the best connection to a peer, or null if there is none. A limited relay connection is returned only if the caller allows it and no other
-    /// connection exists.
-    /// </summary>
-    public PeerConnection? SelectBest(PeerId peer, bool allowLimited = false) =>
-        SelectBest(peer, c => !c.Limited) ?? (allowLimited ? SelectBest(peer, _ => true) : null);
+    /// <summary>Returns the best connection to a peer, or null if there is none. A limited relay connection is returned only if the caller allows it.</summary>
+    public PeerConnection? SelectBest(PeerId peer, bool allowLimited = false) => SelectBest(peer, allowLimited ? static _ => true : static c => !c.Limited);
 
     /// <summary>
-    /// Returns the oldest usable connection to a peer that matches the filter. However, if a ping on one of the connections is still unanswered, some of them
-    /// may be dead. In that case, the connection that most recently received data is preferred.
+    /// Returns the best usable connection to a peer that matches the filter. A connection that answers pings comes first, then the one with the better
+    /// <see cref="PeerConnection.Rank"/>. Among limited circuits, the newest has the most data and time left. Among other connections, the oldest is preferred,
+    /// unless a ping is still unanswered. In that case, some of them may be dead, and the connection that most recently received data is preferred.
     /// </summary>
     public PeerConnection? SelectBest(PeerId peer, Predicate<PeerConnection> filter)
     {
@@ -150,13 +159,18 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
                 if (connection.IsUsable && filter(connection))
                 {
                     anyAwaitingProbe |= connection.HasPendingProbe;
-                    best = best is null || (anyAwaitingProbe && connection.LastReceivedAt > best.LastReceivedAt) ? connection : best;
+                    best = best is null || IsBetter(connection, best, anyAwaitingProbe) ? connection : best;
                 }
             }
 
             return best;
         }
     }
+
+    private static bool IsBetter(PeerConnection newer, PeerConnection older, bool anyAwaitingProbe) =>
+        (newer.IsSilent, newer.Rank).CompareTo((older.IsSilent, older.Rank)) is not 0 and var order
+            ? order < 0
+            : newer.Limited || (anyAwaitingProbe && newer.LastReceivedAt > older.LastReceivedAt);
 
     /// <summary>Returns a usable outbound connection to an address, or null.</summary>
     public PeerConnection? FindOutbound(Multiaddr address)

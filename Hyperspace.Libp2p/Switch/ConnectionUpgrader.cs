@@ -62,7 +62,7 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
                 await SelectAsync(secure, inbound, YamuxSession.Protocol, cancellationToken).ConfigureAwait(false);
             }
 
-            return new UpgradedConnection(raw.Stream, secure, session.RemotePeer, raw.RemoteAddress, inbound, session.Muxer is not null, raw.Limited)
+            return new UpgradedConnection(raw.Stream, secure, session.RemotePeer, raw.RemoteAddress, inbound, session.Muxer is not null, raw.Allowance)
             {
                 Endpoints = raw.Endpoints,
             };

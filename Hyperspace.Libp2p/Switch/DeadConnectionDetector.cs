@@ -2,10 +2,12 @@ namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
 /// Detects which connections to a peer are dead by repeatedly pinging all of them. A missing response does not prove that a connection is dead, because the
-/// peer or this process may be busy. A connection therefore counts as dead only if its pings go unanswered while pings on another connection are answered.
+/// peer or this process may be busy. A connection therefore counts as dead if its pings go unanswered while pings on another connection are answered,
+/// or after a timeout that does not advance while this process is paused.
 /// </summary>
 /// <typeparam name="T">The connection type.</typeparam>
-internal sealed class DeadConnectionDetector<T>
+/// <param name="checksUntilTimeout">The number of consecutive checks without a response on any connection after which all connections count as dead.</param>
+internal sealed class DeadConnectionDetector<T>(int checksUntilTimeout = int.MaxValue)
     where T : notnull
 {
     /// <summary>
@@ -54,7 +56,12 @@ internal sealed class DeadConnectionDetector<T>
 
         if (unresponsive == connections.Count)
         {
-            var waited = ++_allUnresponsiveChecks - ChecksUntilRedial;
+            if (++_allUnresponsiveChecks >= checksUntilTimeout)
+            {
+                return new Verdict([.. connections.Select(c => c.Connection)], Dial: false, Done: true);
+            }
+
+            var waited = _allUnresponsiveChecks - ChecksUntilRedial;
             return new Verdict([], Dial: waited >= 0 && waited % ChecksBetweenRedials == 0, Done: false);
         }
 

@@ -35,6 +35,13 @@ public sealed partial class Libp2pSwitch
         RecordObservedAddress(connection, message.ObservedAddress);
         var (record, changed) = _store.ApplyIdentify(connection.RemotePeer, message);
         _observers.OnIdentified(record, connection.Limited ? 0 : _connections.GetEpoch(connection.RemotePeer), changed);
+        var isFirst = !connection.IsIdentified;
+        connection.IsIdentified = true;
+        if (connection.Limited && (isFirst || changed))
+        {
+            OnLimitedIdentified(record);
+        }
+
         ConnectionIdentified?.Invoke(connection, message);
     }
 

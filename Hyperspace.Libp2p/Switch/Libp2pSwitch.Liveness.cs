@@ -34,7 +34,7 @@ public sealed partial class Libp2pSwitch
 
     private async Task MonitorLivenessAsync(PeerId peer)
     {
-        var detector = new DeadConnectionDetector<PeerConnection>();
+        var detector = new DeadConnectionDetector<PeerConnection>(GetChecksUntilTimeout(peer));
         while (true)
         {
             var probedAt = _options.TimeProvider.GetTimestamp();
@@ -55,7 +55,7 @@ public sealed partial class Libp2pSwitch
 
             foreach (var dead in verdict.Dead)
             {
-                _logger.LogDebug("Closing a dead connection to {Peer} at {Address}: the peer responds on another connection", peer, dead.RemoteAddress);
+                _logger.LogDebug("Closing a dead connection to {Peer} at {Address}", peer, dead.RemoteAddress);
                 dead.AbortAsDead();
             }
 

@@ -10,7 +10,10 @@ public sealed partial class Libp2pSwitch
     private int _networkChangePending;
     private string? _interfaceAddresses;
 
-    /// <summary>Raised when this machine may have moved to another network. Services should discard their backoff and retry. Handlers must not block.</summary>
+    /// <summary>
+    /// Raised when this machine's addresses change, when it wakes from sleep, and when all connections to the internet fail together. Services should discard
+    /// their backoff and retry. Handlers must not block.
+    /// </summary>
     public event Action? NetworkChanged;
 
     /// <summary>
@@ -21,13 +24,17 @@ public sealed partial class Libp2pSwitch
     {
         _dns = null;
         _dialer.Backoff.Clear();
+        CheckAllConnections();
+        NotifyAddressesChanged();
+        NetworkChanged?.Invoke();
+    }
+
+    private void CheckAllConnections()
+    {
         foreach (var peer in _connections.All.Select(c => c.RemotePeer).Distinct())
         {
             StartLivenessCheck(peer);
         }
-
-        NotifyAddressesChanged();
-        NetworkChanged?.Invoke();
     }
 
     private void OnAddressChanged(object? sender, EventArgs e)

@@ -11,7 +11,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <summary>
 /// The libp2p switch, which runs Noise and Yamux over TCP or another transport. Register protocols with <see cref="Handle(string, StreamHandler, int)"/>, then
 /// call <see cref="StartAsync"/>. If two peers dial each other simultaneously, they may have two connections. New streams are then opened on the older
-/// connection. A peer counts as disconnected when its last connection closes.
+/// connection, and a direct connection is preferred over a relayed one. A peer counts as disconnected when its last connection closes.
 /// </summary>
 public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 {
@@ -88,7 +88,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
     /// <summary>A snapshot of the open connections.</summary>
     public IReadOnlyList<ConnectionInfo> Connections =>
-        [.. _connections.All.Select(c => new ConnectionInfo(c.RemotePeer, c.RemoteAddress, c.Inbound, c.StreamCount))];
+        [.. _connections.All.Select(c => new ConnectionInfo(c.RemotePeer, c.RemoteAddress, c.Inbound, c.StreamCount, c.Limited))];
 
     /// <inheritdoc/>
     public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32) => Handle(protocol, handler, maxInboundPerPeer, runOnLimited: false);
@@ -119,11 +119,15 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         OpenStreamAsync(peer, protocols, runOnLimited: false, cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<IPeerStream> OpenStreamAsync(
+    public Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, bool runOnLimited, CancellationToken cancellationToken = default) =>
+        OpenStreamAsync(peer, protocols, runOnLimited, messageBytes: null, cancellationToken);
+
+    private async Task<IPeerStream> OpenStreamAsync(
         PeerId peer,
         IReadOnlyList<string> protocols,
         bool runOnLimited,
-        CancellationToken cancellationToken = default
+        int? messageBytes,
+        CancellationToken cancellationToken
     )
     {
         ArgumentNullException.ThrowIfNull(peer);
@@ -136,7 +140,9 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
         for (var retry = false; ; )
         {
-            var connection = _connections.SelectBest(peer, runOnLimited) ?? await DialPeerAsync(peer, cancellationToken).ConfigureAwait(false);
+            var connection = messageBytes is { } bytes
+                ? await SelectForMessageAsync(peer, bytes, cancellationToken).ConfigureAwait(false)
+                : _connections.SelectBest(peer, runOnLimited) ?? await DialPeerAsync(peer, cancellationToken).ConfigureAwait(false);
             if (connection.Limited && !runOnLimited)
             {
                 throw new IOException(
@@ -214,6 +220,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
         // Cancel first, so that the accept loops treat the closing listeners as a shutdown and not as a fault.
         await _stopping.CancelAsync().ConfigureAwait(false);
+        StopPathChecks();
         await _trimming.DisposeAsync().ConfigureAwait(false);
         await CloseListenersAsync().ConfigureAwait(false);
         await Task.WhenAll(_connections.All.Select(c => c.CloseAsync())).ConfigureAwait(false);
@@ -268,6 +275,12 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         }
 
         _dialer.Backoff.RecordSuccess(upgraded.RemotePeer);
+        WatchPath(connection);
+        if (connection.Limited)
+        {
+            RecordLimitedRelay(connection);
+        }
+
         if (_connections.GetConnections(connection.RemotePeer).Count > 1)
         {
             // The peer may have changed networks and silently lost its other connections.
@@ -289,6 +302,11 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     {
         await connection.RunAsync().ConfigureAwait(false);
         _connections.Remove(connection);
+        if (connection.IsLost && !_stopped.IsCancellationRequested)
+        {
+            OnConnectionLost(connection);
+        }
+
         _observers.Refresh(connection.RemotePeer, connection.CloseReason);
     }
 

@@ -17,6 +17,7 @@ internal sealed partial class PeerConnection : IYamuxHost
             while (_upgraded.Channel.TryReadFrame(out var plaintext))
             {
                 Libp2pTelemetry.RecordBytesReceived(plaintext.Length);
+                Allowance?.OnReceived(plaintext.Length);
                 lock (_gate)
                 {
                     _session.Receive(plaintext, Now);
@@ -64,6 +65,7 @@ internal sealed partial class PeerConnection : IYamuxHost
             return;
         }
 
+        Allowance?.OnSent(header.Length + payload.Length);
         _pending.Append(header);
         _pending.Append(payload);
     }

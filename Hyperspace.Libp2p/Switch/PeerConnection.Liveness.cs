@@ -9,7 +9,12 @@ internal sealed partial class PeerConnection
     /// </summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
+    // A little less than the interval between path checks, so that the check after a ping sees the silence.
+    private static readonly TimeSpan SilenceThreshold = TimeSpan.FromMilliseconds(900);
+    private static readonly TimeSpan RemoteResponseTimeout = TimeSpan.FromSeconds(2);
+
     private TaskCompletionSource? _pendingProbe;
+    private long _probedAt;
     private long _lastReceivedAt;
     private long _awaitingResponseSince;
 
@@ -18,6 +23,13 @@ internal sealed partial class PeerConnection
 
     /// <summary>Whether a probe started by <see cref="ProbeAsync"/> is waiting for a response.</summary>
     public bool HasPendingProbe => Volatile.Read(ref _pendingProbe) is not null;
+
+    /// <summary>Whether a probe has been unanswered for longer than a normal round trip.</summary>
+    public bool IsSilent => HasPendingProbe && _time.GetElapsedTime(Volatile.Read(ref _probedAt)) >= SilenceThreshold;
+
+    /// <summary>Whether data was sent two seconds ago, nothing has arrived since, and no probe was started yet.</summary>
+    public bool IsAwaitingResponse =>
+        Volatile.Read(ref _awaitingResponseSince) is not 0 and var since && !HasPendingProbe && _time.GetElapsedTime(since) >= RemoteResponseTimeout;
 
     /// <summary>Pings the remote peer. The task completes when any data arrives or the connection closes.</summary>
     public Task ProbeAsync()
@@ -31,6 +43,7 @@ internal sealed partial class PeerConnection
                 return Task.CompletedTask;
             }
 
+            _probedAt = _pendingProbe is null ? _time.GetTimestamp() : _probedAt;
             response = (_pendingProbe ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             _session.Ping(Now);
             flush = BeginFlush();
@@ -41,8 +54,7 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>Aborts a dead connection without sending GoAway.</summary>
-    public void AbortAsDead() =>
-        Abort(new IOException("The connection is dead: the remote peer has stopped responding on this connection but still responds on another one."));
+    public void AbortAsDead() => Abort(new IOException("The connection is dead: the remote peer has stopped responding on it."));
 
     // The methods below are called under the lock.
 

@@ -14,7 +14,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <param name="RemoteAddress">The remote address, without <c>/p2p</c>.</param>
 /// <param name="Inbound">Whether the remote peer dialed the connection.</param>
 /// <param name="EarlyMuxer">Whether the muxer was negotiated in the Noise handshake.</param>
-/// <param name="Limited">Whether a relay limits the connection's data and duration.</param>
+/// <param name="Allowance">The data and time that a relay allows, or null if the connection has no limits.</param>
 internal sealed record UpgradedConnection(
     Stream Transport,
     SecureChannel Channel,
@@ -22,7 +22,7 @@ internal sealed record UpgradedConnection(
     Multiaddr RemoteAddress,
     bool Inbound,
     bool EarlyMuxer,
-    bool Limited
+    CircuitAllowance? Allowance
 )
 {
     /// <inheritdoc cref="RawConnection.Endpoints"/>
@@ -77,6 +77,7 @@ internal sealed partial class PeerConnection
         _backlog = new SemaphoreSlim(muxer.AckBacklog);
         _startedAt = LastUsedAt = _lastReceivedAt = _time.GetTimestamp();
         ClosedToken = _closed.Token;
+        (IsRelayed, IsLoopback) = (upgraded.RemoteAddress.IsRelayed, IsOnThisMachine(upgraded.RemoteAddress));
     }
 
     public PeerId RemotePeer => _upgraded.RemotePeer;
@@ -97,7 +98,10 @@ internal sealed partial class PeerConnection
     public bool EarlyMuxer => _upgraded.EarlyMuxer;
 
     /// <summary>Whether a relay limits the connection's data and duration. Only protocols that opt in can run over a limited connection.</summary>
-    public bool Limited => _upgraded.Limited;
+    public bool Limited => Allowance is not null;
+
+    /// <summary>The remaining data and time of a limited connection, or null if the connection has no limits.</summary>
+    public CircuitAllowance? Allowance => _upgraded.Allowance;
 
     /// <summary>The timestamp at which the connection was established.</summary>
     public long StartedAt => _startedAt;
@@ -113,6 +117,9 @@ internal sealed partial class PeerConnection
 
     /// <summary>Whether new streams can be opened.</summary>
     public bool IsUsable => _fault is null && !_session.GoingAway;
+
+    /// <summary>Whether the connection ended without a GoAway from either side.</summary>
+    public bool IsLost => _fault is not null && !_session.GoingAway;
 
     public int StreamCount
     {
@@ -279,7 +286,7 @@ internal sealed partial class PeerConnection
                 _session.Tick(Now);
                 isUnresponsive = IsResponseOverdue();
                 flush = BeginFlush();
-                if (_session is { GoingAway: true, StreamCount: 0 })
+                if (IsDrained())
                 {
                     end = new IOException("The connection was closed after a GoAway.");
                 }

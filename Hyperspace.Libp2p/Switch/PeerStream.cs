@@ -40,6 +40,10 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
     public string Protocol { get; internal set; } = "";
 
+    public CircuitAllowance? Allowance => _connection.Allowance;
+
+    public CancellationToken MoveRequested => _connection.MoveRequested;
+
     public PeerConnection Connection => _connection;
 
     /// <summary>The stream's state in the Yamux session. Access it only under the connection's lock.</summary>

@@ -85,6 +85,30 @@ public static class SwitchLimits
     /// <summary>The timeout for Identify on a new connection.</summary>
     public static readonly TimeSpan IdentifyTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>The time that a message which is too large for a limited circuit waits for a hole punch or an unlimited relay.</summary>
+    public static readonly TimeSpan UnlimitedPathTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time after which a relay that holds this peer's reservation is disconnected if it answers no ping. Loopback is exempt.</summary>
+    public static readonly TimeSpan RelaySilenceTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time after which any other peer is disconnected if it answers no ping. Loopback is exempt.</summary>
+    public static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>The time after the loss of a neighbor's connection during which calls wait for a new connection instead of failing.</summary>
+    public static readonly TimeSpan RecoveryWaitTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The maximum number of lost neighbors that are redialed concurrently. Protected peers, such as circle members, are always redialed.</summary>
+    public const int MaxRedialedPeers = 32;
+
+    /// <summary>The number of peers with only limited circuits above which idle circuits are renewed only for protected peers.</summary>
+    public const int MaxRenewedPeers = 32;
+
+    /// <summary>The maximum number of new circuits that one message waits for while other messages fill them.</summary>
+    public const int MaxRenewalsPerMessage = 16;
+
+    /// <summary>The maximum number of circuits opened in one search for a relay without limits.</summary>
+    public const int MaxRelaysPerUpgrade = 3;
+
     /// <summary>The maximum number of peers in the peer store. The least recently used disconnected peer is evicted first.</summary>
     public const int MaxKnownPeers = 8192;
 

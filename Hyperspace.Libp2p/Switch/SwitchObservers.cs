@@ -70,6 +70,15 @@ internal sealed class SwitchObservers(
         }
     }
 
+    /// <summary>Reports that Identify completed with a peer that has only limited connections.</summary>
+    public void OnLimited(PeerRecord record)
+    {
+        lock (_gate)
+        {
+            NotifyAll(o => o.LimitedPeerIdentified(record));
+        }
+    }
+
     /// <summary>Reports any change in a peer's connection state, for example after a connection closes.</summary>
     public void Refresh(PeerId peer, string reason)
     {

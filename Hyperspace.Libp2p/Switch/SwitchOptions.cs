@@ -40,6 +40,18 @@ public sealed record SwitchOptions
     /// <summary>The TXT lookup for <c>/dnsaddr</c> addresses, or null to query this machine's DNS servers.</summary>
     public TxtLookup? LookUpTxt { get; init; }
 
+    /// <summary>
+    /// The protocol that marks a peer as a neighbor, or null (the default) to leave connections alone. If set, the switch renews limited circuits to neighbors,
+    /// closes replaced and silent connections, sends keep-alives to its relays, detects sleep, and redials neighbors whose connection is lost.
+    /// </summary>
+    public string? NeighborProtocol { get; init; }
+
+    /// <summary>The interval between the checks that <see cref="NeighborProtocol"/> enables. Direct loopback connections do not start the checks.</summary>
+    public TimeSpan PathCheckInterval { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <inheritdoc cref="SwitchLimits.UnlimitedPathTimeout"/>
+    public TimeSpan UnlimitedPathTimeout { get; init; } = SwitchLimits.UnlimitedPathTimeout;
+
     /// <summary>The time provider.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 

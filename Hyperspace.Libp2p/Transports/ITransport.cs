@@ -6,8 +6,8 @@ namespace Hyperspace.Libp2p.Transports;
 /// <summary>A transport connection to another host, before the security upgrade.</summary>
 /// <param name="Stream">The byte stream. The owner of the connection must dispose it.</param>
 /// <param name="RemoteAddress">The remote address, without a trailing <c>/p2p</c>.</param>
-/// <param name="Limited">Whether a relay limits the connection's data and duration. Only protocols that opt in can run over a limited connection.</param>
-internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, bool Limited = false)
+/// <param name="Allowance">The data and time that a relay allows, or null for no limits. Only protocols that opt in can run over a limited connection.</param>
+internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, CircuitAllowance? Allowance = null)
 {
     /// <summary>
     /// A function that runs the transport's own handshake, or null if the transport has none. The handshake must finish before <see cref="Stream"/> can carry

@@ -72,7 +72,7 @@ internal sealed partial class YamuxSession
                 HandlePing(header, now);
                 break;
             case YamuxType.GoAway:
-                GoingAway = true;
+                (GoingAway, IsDraining) = (true, false);
                 host.RemoteGoingAway(header.Length);
                 break;
             default:
@@ -160,7 +160,7 @@ internal sealed partial class YamuxSession
             throw new YamuxException($"The remote peer opened stream {id} twice.");
         }
 
-        if (GoingAway || _inbound >= options.MaxInboundStreams || _inboundUnacknowledged >= options.AckBacklog)
+        if ((GoingAway && !IsDraining) || _inbound >= options.MaxInboundStreams || _inboundUnacknowledged >= options.AckBacklog)
         {
             Send(YamuxType.WindowUpdate, YamuxFlags.Rst, id, 0);
             return;

@@ -30,6 +30,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// <summary>Whether either side has sent GoAway, after which no streams can be opened.</summary>
     public bool GoingAway { get; private set; }
 
+    /// <summary>Whether <see cref="Drain"/> was called and the remote peer may still be opening streams, because it has not sent a GoAway itself.</summary>
+    public bool IsDraining { get; private set; }
+
     /// <summary>The streams in the session.</summary>
     public IReadOnlyCollection<YamuxStream> Streams => _streams.Values;
 
@@ -154,10 +157,17 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
     }
 
+    /// <summary>Sends GoAway, but still accepts the streams that the remote peer opens before the GoAway arrives.</summary>
+    public void Drain()
+    {
+        GoAway(YamuxGoAway.Normal);
+        IsDraining = true;
+    }
+
     /// <summary>Sends GoAway to the remote peer.</summary>
     public void GoAway(YamuxGoAway reason)
     {
-        GoingAway = true;
+        (GoingAway, IsDraining) = (true, false);
         Send(YamuxType.GoAway, YamuxFlags.None, 0, (uint)reason);
     }
 

@@ -32,6 +32,11 @@ internal sealed partial class CircleRecords(
 {
     // Further records are left to the sync that a skipped push requests.
     private const int MaxConcurrentPushes = 192;
+
+    // A backlog crosses limited circuits in small portions, one per sync. Larger records wait for a path without limits.
+    private const int MaxLimitedSyncRecords = 256;
+    private const int MaxLimitedSyncBytes = 32 * 1024;
+    private const int MaxLimitedRecordBytes = 16 * 1024;
     private static readonly TimeSpan PushTimeout = TimeSpan.FromSeconds(3);
     private ImmutableList<CircleRecordFeed> _feeds = [];
     private int _activePushes;
@@ -43,7 +48,7 @@ internal sealed partial class CircleRecords(
     public void Serve()
     {
         rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => Ingest(circle, [record]) ? [] : throw Denied()));
-        rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, CreateSyncReply));
+        rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, (circle, request) => CreateSyncReply(circle, request, call.LimitedPath)));
     }
 
     /// <inheritdoc/>
@@ -55,7 +60,9 @@ internal sealed partial class CircleRecords(
             return 0;
         }
 
-        var members = network.ConnectedPeers.Where(peer => circles.IsMember(circle, peer.ToString()));
+        var members = network
+            .ConnectedPeers.Union(record.Bytes.Length <= MaxLimitedRecordBytes ? network.LimitedPeers : [])
+            .Where(peer => circles.IsMember(circle, peer.ToString()));
         return 1 + (await Task.WhenAll(members.Select(peer => PushAsync(circleId, peer, record))).ConfigureAwait(false)).Count(isStored => isStored);
     }
 
@@ -90,13 +97,25 @@ internal sealed partial class CircleRecords(
     public void StopConsumers() => _feeds.ForEach(feed => feed.Dispose());
 
     /// <summary>Fetches the records that a member has and this peer lacks. Returns null on success, or the reason for the failure.</summary>
-    public Task<string?> PullAsync(string circleId, PeerId member, CancellationToken cancellationToken) =>
-        new SyncClient(new EncryptedRpc(this, circleId), network, RpcMethods.CircleSync).PullAsync(
-            member,
-            new SetReconciliation("", store.GetKnownIds(circleId)),
-            (records, _) => Task.FromResult(circles.State.Find(circleId) is { } circle && Ingest(circle, records, skipsInvalid: true)),
-            cancellationToken
-        );
+    public async Task<string?> PullAsync(string circleId, PeerId member, CancellationToken cancellationToken)
+    {
+        var isLimited = network.LimitedPeers.Contains(member);
+        var remainingBytes = isLimited ? MaxLimitedSyncBytes : long.MaxValue;
+        var error = await new SyncClient(new EncryptedRpc(this, circleId), network, RpcMethods.CircleSync)
+            .PullAsync(
+                member,
+                new SetReconciliation("", store.GetKnownIds(circleId), isLimited ? MaxLimitedSyncRecords : SetReconciliation.MaxEnvelopes),
+                (records, _) =>
+                    Task.FromResult(
+                        circles.State.Find(circleId) is { } circle
+                            && Ingest(circle, records, skipsInvalid: true)
+                            && (remainingBytes -= records.Sum(record => record.Length)) > 0
+                    ),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return remainingBytes > 0 ? error : null;
+    }
 
     private async Task<bool> PushAsync(string circleId, PeerId member, SignedEnvelope record)
     {
@@ -146,10 +165,23 @@ internal sealed partial class CircleRecords(
         yield return cipher.Encrypt(call.Method + " reply", handle(circle, cipher.Decrypt(call.Method, request) ?? throw Denied()));
     }
 
-    private byte[] CreateSyncReply(LocalCircle circle, byte[] payload) =>
-        Parse(SetSyncRequest.Parser, payload) is var request && SetReconciliation.IsValid(request)
-            ? SetReconciliation.CreateReply(request, store.GetIds(circle.Id), (ids, maxBytes) => store.Find(circle.Id, ids, maxBytes)).ToByteArray()
-            : throw new RpcException(RpcStatus.InvalidArgument, "Invalid sync request: an ID is malformed, or there are too many IDs.");
+    private byte[] CreateSyncReply(LocalCircle circle, byte[] payload, LimitedPath? limited)
+    {
+        var request = Parse(SetSyncRequest.Parser, payload);
+        if (!SetReconciliation.IsValid(request))
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, "Invalid sync request: an ID is malformed, or there are too many IDs.");
+        }
+
+        var maxBytes = limited is null ? SetReconciliation.MaxReplyBytes : MaxLimitedRecordBytes;
+        return SetReconciliation.CreateReply(request, store.GetIds(circle.Id), Find, maxBytes).ToByteArray();
+
+        (IReadOnlyList<SignedEnvelope>, int) Find(IReadOnlyList<byte[]> ids, int maxTotalBytes)
+        {
+            var (found, lookedFor) = store.Find(circle.Id, ids, maxTotalBytes);
+            return (limited is null ? found : [.. found.Where(record => record.Bytes.Length <= MaxLimitedRecordBytes)], lookedFor);
+        }
+    }
 
     private bool Ingest(LocalCircle circle, IReadOnlyList<ReadOnlyMemory<byte>> received, bool skipsInvalid = false)
     {

@@ -56,6 +56,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         Receive<ConnectionChanged>(changed =>
             _links.Keys.Where(link => link.Peer == changed.Peer).ToList().ForEach(link => OnConnectionChanged(link, changed))
         );
+
+        // Only a failed sync is retried. A sync after every renewal would use up the new circuit, which would cause the next renewal.
+        Receive<CircuitOpened>(opened =>
+            _links.Keys.Where(link => link.Peer == opened.Peer && Timers.IsTimerActive(link)).ToList().ForEach(link => Sync(link, pullBack: false))
+        );
         Receive<SyncRequested>(requested => Sync(requested.Link, requested.PullBack));
         Receive<SyncCompleted>(OnSyncCompleted);
         Receive<SyncDue>(_ => SyncWithRandomMembers());
@@ -102,7 +107,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
 
         var (state, network) = (State, _services.Network);
-        foreach (var peer in network.ConnectedPeers.Where(peer => _services.Directory.GetRelation(peer.ToString()) == PeerRelation.Blocked))
+        foreach (
+            var peer in network
+                .ConnectedPeers.Union(network.LimitedPeers)
+                .Where(peer => _services.Directory.GetRelation(peer.ToString()) == PeerRelation.Blocked)
+        )
         {
             _ = network.DisconnectAsync(peer);
         }
@@ -158,7 +167,14 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void SyncWithRandomMembers()
     {
-        var connected = _services.Network.ConnectedPeers.ToHashSet();
+        var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).ToHashSet();
+
+        // The end of a limited circuit is not reported, so no retry is scheduled for a member that was lost that way.
+        foreach (var link in _links.Where(l => !connected.Contains(l.Key.Peer) && !l.Value.IsRunning && !Timers.IsTimerActive(l.Key)).ToList())
+        {
+            Sync(link.Key, pullBack: false);
+        }
+
         foreach (var links in _links.Keys.Where(link => connected.Contains(link.Peer)).GroupBy(link => link.CircleId).Select(g => g.ToList()).ToList())
         {
             Sync(links[_services.Random.Next(links.Count)], pullBack: false);
@@ -274,6 +290,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private sealed record ConnectionChanged(PeerId Peer, bool IsConnected);
 
+    private sealed record CircuitOpened(PeerId Peer);
+
     private sealed record SyncRequested(Link Link, bool PullBack);
 
     private sealed record SyncCompleted(Link Link, bool PullBack, string? Error);
@@ -285,6 +303,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private sealed class ConnectionObserver(IActorRef actor, CurrentCircles circles) : ISwitchObserver
     {
         public void PeerIdentified(PeerRecord peer) => Notify(peer.Peer, isConnected: true);
+
+        public void LimitedPeerIdentified(PeerRecord peer) => actor.Tell(new CircuitOpened(peer.Peer));
 
         public void PeerDisconnected(PeerId peer) => Notify(peer, isConnected: false);
 

@@ -22,20 +22,29 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
     /// <param name="provider">The peer whose record to get.</param>
     /// <param name="cancellationToken">Cancels the wait. The fetch continues, because other callers may share it.</param>
     public Task<PeerCapabilities?> GetAsync(PeerId provider, CancellationToken cancellationToken) =>
-        FindFresh(provider) is { } known
+        FindFresh(provider, MaxCacheAge) is { } known
             ? Task.FromResult<PeerCapabilities?>(known)
-            : _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider))).Value.WaitAsync(cancellationToken);
+            : _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider, MaxCacheAge))).Value.WaitAsync(cancellationToken);
 
-    private PeerCapabilities? FindFresh(PeerId provider) =>
-        store.GetAndTouch(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < MaxCacheAge ? known.Record : null;
+    /// <summary>Starts fetching a peer's record into the store, unless the stored record arrived within <paramref name="maxAge"/>.</summary>
+    public void Refresh(PeerId provider, TimeSpan maxAge)
+    {
+        if (FindFresh(provider, maxAge) is null)
+        {
+            _ = _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider, maxAge))).Value;
+        }
+    }
 
-    private async Task<PeerCapabilities?> FetchAsync(PeerId provider)
+    private PeerCapabilities? FindFresh(PeerId provider, TimeSpan maxAge) =>
+        store.GetAndTouch(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < maxAge ? known.Record : null;
+
+    private async Task<PeerCapabilities?> FetchAsync(PeerId provider, TimeSpan maxAge)
     {
         using var limit = new CancellationTokenSource(FetchTimeout, peer.Time);
         try
         {
             // Another fetch may have completed since the caller checked the cache.
-            if (FindFresh(provider) is { } known)
+            if (FindFresh(provider, maxAge) is { } known)
             {
                 return known;
             }

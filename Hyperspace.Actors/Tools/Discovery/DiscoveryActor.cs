@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Transport;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
@@ -23,6 +24,7 @@ internal sealed class DiscoveryActor : HandlerActor
     private readonly IPriceQuotes _prices;
     private readonly IActorRef _gossip;
     private readonly CancellationTokenSource _stopping = new();
+    private IDisposable? _observation;
     private int _running;
 
     /// <summary>Creates the actor.</summary>
@@ -40,14 +42,20 @@ internal sealed class DiscoveryActor : HandlerActor
             finished.ReplyTo.Tell(finished.Response);
         });
         Receive<GossipReceived>(OnGossip);
+        Receive<LimitedPeerFound>(found => _discovery.OnLimitedPeer(found.Peer));
         Receive<GossipSubscribed>(_ => { });
         Receive<Refusal>(refusal => Context.GetLogger().Warning("Could not subscribe to the capability topic: {0}", refusal.Message));
     }
 
-    protected override void PreStart() => _gossip.Tell(new GossipCommands.Subscribe(Topics.Capabilities));
+    protected override void PreStart()
+    {
+        _gossip.Tell(new GossipCommands.Subscribe(Topics.Capabilities));
+        _observation = _peer.Switch.Observe(new LimitedPeerObserver(Self));
+    }
 
     protected override void PostStop()
     {
+        _observation?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
     }
@@ -96,4 +104,15 @@ internal sealed class DiscoveryActor : HandlerActor
     }
 
     private sealed record Finished(IActorRef ReplyTo, object Response);
+
+    private sealed record LimitedPeerFound(PeerId Peer);
+
+    private sealed class LimitedPeerObserver(IActorRef actor) : ISwitchObserver
+    {
+        public void LimitedPeerIdentified(PeerRecord peer) => actor.Tell(new LimitedPeerFound(peer.Peer));
+
+        public void PeerIdentified(PeerRecord peer) { }
+
+        public void PeerDisconnected(PeerId peer) { }
+    }
 }

@@ -17,6 +17,11 @@ internal sealed class ToolDiscovery(PeerServices peer, ToolCatalog catalog, Capa
     private const double DhtTimeShare = 0.6;
     private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan GossipTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LimitedRecordAgeInSearch = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LimitedRecordAge = TimeSpan.FromMinutes(10);
+
+    /// <summary>Fetches the record of a peer that gossip does not reach, unless the stored record is recent.</summary>
+    public void OnLimitedPeer(PeerId provider) => fetcher.Refresh(provider, LimitedRecordAge);
 
     /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
     public async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
@@ -46,7 +51,11 @@ internal sealed class ToolDiscovery(PeerServices peer, ToolCatalog catalog, Capa
 
         var matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
         var best = plan.GetBestMatches(matches);
-        return new DiscoveryResult(best, tiers, best.Count > 0 ? null : plan.ExplainEmptyResult(matches, hasNoPeers: peer.Switch.ConnectedPeers.Count == 0));
+        return new DiscoveryResult(
+            best,
+            tiers,
+            best.Count > 0 ? null : plan.ExplainEmptyResult(matches, hasNoPeers: peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count == 0)
+        );
 
         TimeSpan GetRemainingTime() => command.Timeout - peer.Time.GetElapsedTime(started);
 
@@ -158,6 +167,13 @@ internal sealed class ToolDiscovery(PeerServices peer, ToolCatalog catalog, Capa
     {
         var includeStrangers = !plan.IsSatisfied;
         var missing = peer.Switch.ConnectedPeers.Where(other => peer.Directory.IsTrusted(other.ToString()) && store.GetAndTouch(other) is null);
+
+        // Gossip does not cross limited circuits, so these peers are asked directly. The loop below sees each record when it arrives.
+        foreach (var other in peer.Switch.LimitedPeers.OrderByDescending(other => peer.Directory.IsTrusted(other.ToString())).Take(MaxProviders))
+        {
+            fetcher.Refresh(other, LimitedRecordAgeInSearch);
+        }
+
         await ((Task)Task.WhenAll(missing.Select(other => fetcher.GetAsync(other, cancellationToken)))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         while (true)
         {

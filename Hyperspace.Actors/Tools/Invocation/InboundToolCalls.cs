@@ -148,8 +148,17 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public bool RefundsFailedCalls => peer.Options.RefundsFailedCalls;
 
     /// <summary>Signs the refund record for a failed call, or returns null if refunds are disabled.</summary>
-    public SignedEnvelope? SealRefund(PeerId payer, ByteString channelId, string requestId, Amount price, SignedEnvelope receipt) =>
-        peer.Options.RefundsFailedCalls ? CallRefunds.Seal(peer.Identity, payer, channelId, requestId, price, receipt, peer.Clock.Next()) : null;
+    public SignedEnvelope? SealRefund(
+        PeerId payer,
+        ByteString channelId,
+        string requestId,
+        Amount price,
+        SignedEnvelope receipt,
+        bool isUndeliverable = false
+    ) =>
+        peer.Options.RefundsFailedCalls || isUndeliverable
+            ? CallRefunds.Seal(peer.Identity, payer, channelId, requestId, price, receipt, peer.Clock.Next())
+            : null;
 
     /// <summary>Returns the maximum run duration of a tool.</summary>
     public TimeSpan GetMaxRunDuration(RegisteredTool tool) => catalog.Runners.GetRunner(tool.Provider).MaxRunDuration;

@@ -270,7 +270,10 @@ internal sealed class RemoteToolStream(
         {
             return deadline.IsCancellationRequested
                 ? TimedOut("The stream")
-                : new Refusal(ErrorCodes.PeerUnreachable, $"The stream was interrupted: {e.Message}");
+                : new Refusal(
+                    e.Status == RpcStatus.PathTooSmall ? ErrorCodes.TooLarge : ErrorCodes.PeerUnreachable,
+                    $"The stream was interrupted: {e.Message}"
+                );
         }
         catch (InvalidProtocolBufferException e)
         {

@@ -84,9 +84,16 @@ internal sealed partial class ToolInvokeHandler
     /// <summary>
     /// Refunds a failed call and attaches the refund to the call's outcome. If the refund is not approved, appends the reason to the call's error message.
     /// </summary>
-    private async Task<ToolOutcome> RefundAsync(PeerId caller, ToolInvocation request, Contracts.Money.Amount price, SignedEnvelope receipt, ToolOutcome failed)
+    private async Task<ToolOutcome> RefundAsync(
+        PeerId caller,
+        ToolInvocation request,
+        Contracts.Money.Amount price,
+        SignedEnvelope receipt,
+        ToolOutcome failed,
+        bool isUndeliverable = false
+    )
     {
-        if (calls.SealRefund(caller, request.Voucher.ChannelId, request.RequestId, price, receipt) is not { } record)
+        if (calls.SealRefund(caller, request.Voucher.ChannelId, request.RequestId, price, receipt, isUndeliverable) is not { } record)
         {
             return failed;
         }

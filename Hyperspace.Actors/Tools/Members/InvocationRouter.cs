@@ -23,7 +23,9 @@ namespace Hyperspace.Actors.Tools.Members;
 /// <param name="Payload">The serialized request.</param>
 /// <param name="Deadline">The caller's deadline, according to the gateway's clock.</param>
 /// <param name="RegistryVersion">The gateway's <see cref="ToolCatalog.Version"/>.</param>
-internal sealed record ServeInvocation(string Caller, byte[] Payload, DateTimeOffset Deadline, long RegistryVersion) : IInternalMessage;
+/// <param name="MaxFrameBytes">The size of the largest response frame that a limited relay can carry to the caller, or null if the path has no limits.</param>
+internal sealed record ServeInvocation(string Caller, byte[] Payload, DateTimeOffset Deadline, long RegistryVersion, int? MaxFrameBytes = null)
+    : IInternalMessage;
 
 /// <summary>A response frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload) : ILargePart
@@ -67,7 +69,11 @@ internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls cal
             }
 
             status?.IncrementServedCalls();
-            var rpcCall = new RpcCall(PeerId.Parse(call.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
+            var rpcCall = new RpcCall(PeerId.Parse(call.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline)
+            {
+                // Only the gateway sees the connections, so this process cannot wait for a better path.
+                LimitedPath = call.MaxFrameBytes is { } max ? new LimitedPath(max, _ => Task.FromResult(false)) : null,
+            };
             await foreach (var frame in handler.InvokeAsync(rpcCall, stop).ConfigureAwait(false))
             {
                 yield return new InvocationFrame(frame.ToArray());
@@ -89,7 +95,7 @@ internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls cal
         var (region, shards, entityId) = request.Voucher is { ChannelId.Length: 32 } voucher
             ? (registry.Get<ActorKeys.PayeeChannels>(), cluster.GetShardUsage<ActorKeys.PayeeChannels>(), ChannelIds.ToId(voucher.ChannelId.Span).Value)
             : (registry.Get<CallerActor>(), cluster.GetShardUsage<CallerActor>(), caller);
-        var serve = new ServeInvocation(caller, call.Payload.ToArray(), call.Deadline, catalog.Version);
+        var serve = new ServeInvocation(caller, call.Payload.ToArray(), call.Deadline, catalog.Version, call.LimitedPath?.MaxFrameBytes);
         var shardPin = await shards.PinAsync(entityId, cancellationToken).ConfigureAwait(false);
         var (finalFrame, runContinues) = ((byte[]?)null, request is { Voucher: null, ToEnd: true });
 

@@ -129,7 +129,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             {
                 PeerRelation.Self => "this peer",
                 PeerRelation.Blocked => "blocked",
-                _ => network.ConnectedPeers.Contains(PeerId.Parse(member.PeerId)) ? "online" : "offline",
+                _ => network.ConnectedPeers.Concat(network.LimitedPeers).Contains(PeerId.Parse(member.PeerId)) ? "online" : "offline",
             }
         );
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Threading.Channels;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
@@ -34,11 +35,11 @@ internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransp
             throw new IOException($"No listener is bound to {target}.");
         }
 
-        var limited = target.Components.Any(c => c.Protocol == "p2p-circuit");
+        var limit = target.IsRelayed ? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024) : default;
         var (up, down) = (new Pipe(), new Pipe());
         var source = Multiaddr.Parse("/ip4/127.0.0.1/udp/1");
-        return listener.Writer.TryWrite(new RawConnection(new Duplex(up.Reader, down.Writer), source, limited))
-            ? new RawConnection(new Duplex(down.Reader, up.Writer), target, limited)
+        return listener.Writer.TryWrite(new RawConnection(new Duplex(up.Reader, down.Writer), source, limit.Start(TimeProvider.System)))
+            ? new RawConnection(new Duplex(down.Reader, up.Writer), target, limit.Start(TimeProvider.System))
             : throw new IOException($"The listener at {target} has closed.");
     }
 
