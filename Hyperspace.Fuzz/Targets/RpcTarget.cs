@@ -60,6 +60,24 @@ internal static class RpcTarget
         yield return
         [
             0,
+            .. new Request
+            {
+                Version = 1,
+                Method = "m",
+                Resume = 7,
+            }.ToByteArray(),
+        ];
+        yield return
+        [
+            1,
+            .. new Response
+            {
+                Move = new Move { Token = 7, NextFrameBytes = 9 },
+            }.ToByteArray(),
+        ];
+        yield return
+        [
+            0,
             .. RpcFrames.EncodeRequest("tools.invoke", payload, TimeSpan.FromSeconds(5), "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01").AsSpan(1),
         ];
         yield return [1, .. RpcFrames.EncodePayload(payload).AsSpan(1)];

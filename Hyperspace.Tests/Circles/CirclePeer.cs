@@ -11,7 +11,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>An in-process peer with default settings that can be restarted, and that records everything that it receives from other peers.</summary>
-internal sealed class CirclePeer(string name) : IAsyncDisposable
+internal sealed class CirclePeer(string name, Func<PeerOptions, PeerOptions>? configure = null) : IAsyncDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-circle-");
     private PeerProcess? _process;
@@ -38,14 +38,15 @@ internal sealed class CirclePeer(string name) : IAsyncDisposable
     /// <summary>Starts the peer on a new port.</summary>
     public async Task StartAsync()
     {
+        var options = new PeerOptions
+        {
+            DataDirectory = _directory.FullName,
+            DisplayName = name,
+            Network = Network,
+            LocalTools = new LocalToolOptions(),
+        };
         _process = await PeerProcess.StartAsync(
-            new PeerOptions
-            {
-                DataDirectory = _directory.FullName,
-                DisplayName = name,
-                Network = Network,
-                LocalTools = new LocalToolOptions(),
-            },
+            configure?.Invoke(options) ?? options,
             apiPort: 0,
             LogSettings.FromEnvironment(),
             CancellationToken.None,

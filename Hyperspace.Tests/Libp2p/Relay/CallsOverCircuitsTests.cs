@@ -1,0 +1,247 @@
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.GossipSub;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Relay;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
+using Hyperspace.Tests.Libp2p.Switch;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Libp2p.Relay;
+
+/// <summary>Tests RPC between two peers that are connected only through a relay with go-libp2p's limits. The age of circuits follows a fake clock.</summary>
+public sealed class CallsOverCircuitsTests : IAsyncLifetime
+{
+    private readonly FakeTimeProvider _circuitTime = new(DateTimeOffset.UtcNow);
+    private readonly List<IAsyncDisposable> _owned = [];
+    private readonly Channel<byte[]> _frames = Channel.CreateUnbounded<byte[]>();
+    private readonly TaskCompletionSource _handlerEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TestSwitch _relay = null!;
+    private TestSwitch _caller = null!;
+    private TestSwitch _callee = null!;
+    private RpcService _rpc = null!;
+    private int _executions;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (var owned in _owned.AsEnumerable().Reverse())
+        {
+            await owned.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task Calls_that_exceed_one_circuit_in_total_all_succeed_and_run_once()
+    {
+        await StartAsync();
+        for (var call = 0; call < 12; call++)
+        {
+            await (call % 3 == 0 ? CallAsync(requestBytes: 70_000, responseBytes: 1) : CallAsync(requestBytes: 4, responseBytes: 70_000));
+        }
+
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CallAsync(requestBytes: 4, responseBytes: 50_000)));
+        Assert.Equal(16, _executions);
+        Assert.Empty(_caller.Switch.ConnectedPeers.Intersect([_callee.PeerId]));
+        Assert.Equal([_callee.PeerId], _caller.Switch.LimitedPeers);
+    }
+
+    [Fact]
+    public async Task Call_in_flight_outlives_two_circuits()
+    {
+        await StartAsync();
+        await using var frames = await StartStreamAsync();
+        for (byte round = 1; round <= 2; round++)
+        {
+            var old = _caller.Switch.GetConnections(_callee.PeerId);
+            var next = frames.MoveNextAsync();
+            _circuitTime.Advance(TimeSpan.FromSeconds(95));
+            await Eventually.TrueAsync(() => old.All(circuit => circuit.ClosedToken.IsCancellationRequested));
+            Assert.All(old, circuit => Assert.False(circuit.IsLost));
+            _frames.Writer.TryWrite([round]);
+            Assert.True(await next);
+            Assert.Equal([round], frames.Current.ToArray());
+        }
+
+        _frames.Writer.Complete();
+        Assert.False(await frames.MoveNextAsync());
+    }
+
+    [Fact]
+    public async Task Call_in_flight_moves_to_a_direct_connection_and_can_still_be_canceled()
+    {
+        await StartAsync();
+        await using (var frames = await StartStreamAsync())
+        {
+            var next = frames.MoveNextAsync();
+            await ConnectDirectlyAsync();
+            _frames.Writer.TryWrite(new byte[1_000_000]);
+            Assert.True(await next);
+            Assert.Equal(1_000_000, frames.Current.Length);
+        }
+
+        await _handlerEnded.Task.WaitAsync(TestSwitch.Timeout);
+    }
+
+    [Fact]
+    public async Task Message_larger_than_a_circuit_fails_with_a_remedy_and_leaves_the_path_usable()
+    {
+        await StartAsync(unlimitedPathTimeout: TimeSpan.Zero);
+        var request = await Assert.ThrowsAsync<RpcException>(() => CallAsync(requestBytes: 200_000, responseBytes: 1));
+        Assert.Equal((RpcStatus.PathTooSmall, true, 0), (request.Status, request.IsUnsent, _executions));
+
+        var response = await Assert.ThrowsAsync<RpcException>(() => CallAsync(requestBytes: 4, responseBytes: 200_000));
+        Assert.Equal(RpcStatus.PathTooSmall, response.Status);
+        Assert.All([request, response], error => Assert.EndsWith("(--relay).", error.Message, StringComparison.Ordinal));
+        await CallAsync(requestBytes: 4, responseBytes: 1);
+    }
+
+    [Fact]
+    public async Task Bulk_method_does_not_use_a_limited_circuit()
+    {
+        await StartAsync();
+        var error = await Assert.ThrowsAsync<RpcException>(() => _rpc.CallUnaryAsync(_callee.PeerId, "bulk", new byte[4], TestSwitch.Timeout));
+        Assert.Equal((RpcStatus.Unavailable, true), (error.Status, error.IsUnsent));
+    }
+
+    [Fact]
+    public async Task Large_response_waits_for_an_unlimited_relay_that_the_callee_gains_later()
+    {
+        await StartAsync();
+        var call = CallAsync(requestBytes: 4, responseBytes: 1_000_000);
+        await Eventually.TrueAsync(() => Volatile.Read(ref _executions) == 1);
+        await _callee.ListenAtAsync((await StartRelayAsync(limit: default(RelayLimit))).Address);
+        await call;
+        await Eventually.TrueAsync(() => !_caller.Switch.GetConnections(_callee.PeerId).Any(c => c.Limited));
+        Assert.Equal(1, _executions);
+    }
+
+    [Fact]
+    public async Task Gossip_moves_from_an_unlimited_circuit_to_a_direct_connection()
+    {
+        await StartAsync(limit: default(RelayLimit));
+        var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (sender, receiver) = (Own(new GossipSubService(_caller.Switch, _caller.Keys)), Own(new GossipSubService(_callee.Switch, _callee.Keys)));
+        using var subscription = receiver.Subscribe("news", _ => received.TrySetResult());
+        await Eventually.TrueAsync(() => sender.GetSubscribers("news").Count == 1);
+
+        await ConnectDirectlyAsync();
+        await sender.PublishAsync("news", new byte[1]);
+        await received.Task.WaitAsync(TestSwitch.Timeout);
+        Assert.DoesNotContain($"disconnected {_callee.PeerId}", _caller.Events);
+    }
+
+    [Fact]
+    public async Task Neighbor_is_redialed_through_its_other_relay_when_a_relay_dies()
+    {
+        await StartAsync();
+        var other = await StartRelayAsync(limit: null);
+        var address = (await _callee.ListenAtAsync(other.Address)).WithoutPeer();
+        await Eventually.TrueAsync(() => _caller.Switch.GetConnections(_callee.PeerId) is [{ IsIdentified: true } only] && only.RemoteAddress.Equals(address));
+
+        await other.Switch.DisposeAsync();
+        await Eventually.TrueAsync(() => _caller.Switch.GetConnections(_callee.PeerId).Any(c => c.IsIdentified && !c.RemoteAddress.Equals(address)));
+        await CallAsync(requestBytes: 4, responseBytes: 1);
+    }
+
+    [Fact]
+    public async Task Resume_with_an_unknown_token_is_rejected()
+    {
+        await StartAsync();
+        await using var stream = await _caller.Switch.OpenMessageStreamAsync(_callee.PeerId, RpcService.ProtocolId, 0);
+        await stream.WriteAsync(RpcFrames.EncodeResume("sized", 7));
+        var response = Hyperspace.Libp2p.Rpc.Wire.Response.Parser.ParseFrom(await stream.ReadMessageAsync(1024, CancellationToken.None));
+        Assert.Equal(((uint)RpcStatus.Unavailable, 0), (response.Error.Status, _executions));
+    }
+
+    private async Task StartAsync(RelayLimit? limit = null, TimeSpan? unlimitedPathTimeout = null)
+    {
+        _relay = await StartRelayAsync(limit);
+        (_caller, _callee) = (await StartPeerAsync(), await StartPeerAsync());
+        _rpc = Own(new RpcService(_caller.Switch, new RpcOptions { BulkMethods = new HashSet<string> { "bulk" } }));
+        var server = Own(new RpcService(_callee.Switch));
+        server.Handle("sized", ServeSizedAsync);
+        server.Handle("bulk", ServeSizedAsync);
+        server.Handle("stream", (_, stop) => ServeStreamAsync(stop));
+        await _caller.Switch.DialAsync(await _callee.ListenAtAsync(_relay.Address));
+        await Eventually.TrueAsync(() => _caller.Switch.Find(_callee.PeerId)!.Protocols.Contains(RpcService.ProtocolId));
+
+        async Task<TestSwitch> StartPeerAsync()
+        {
+            var peer = Own(
+                await TestSwitch.StartAsync(o =>
+                    o with
+                    {
+                        ListenAddresses = [],
+                        NeighborProtocol = RpcService.ProtocolId,
+                        PathCheckInterval = TimeSpan.FromMilliseconds(20),
+                        UnlimitedPathTimeout = unlimitedPathTimeout ?? HangGuard.Never,
+                    }
+                )
+            );
+            peer.Switch.UseRelays(_circuitTime);
+            return peer;
+        }
+    }
+
+    private async Task<TestSwitch> StartRelayAsync(RelayLimit? limit)
+    {
+        var options = RelayPeer.HighLimits with { CircuitLimit = limit ?? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024) };
+        return Own((await RelayPeer.StartRelayAsync(options, _circuitTime)).Peer);
+    }
+
+    /// <summary>Connects the peers without a relay, and waits until the relayed connection has closed.</summary>
+    private async Task ConnectDirectlyAsync()
+    {
+        var listener = await _callee.Switch.ListenAsync(Multiaddr.Parse("/ip4/127.0.0.1/tcp/0"));
+        await _caller.Switch.DialAsync(listener.Addresses[0]);
+        await Eventually.TrueAsync(() => !_caller.Switch.GetConnections(_callee.PeerId).Any(c => c.IsRelayed));
+    }
+
+    private async Task CallAsync(int requestBytes, int responseBytes)
+    {
+        var request = new byte[requestBytes];
+        BitConverter.TryWriteBytes(request, responseBytes);
+        Assert.Equal(responseBytes, (await _rpc.CallUnaryAsync(_callee.PeerId, "sized", request, TestSwitch.Timeout)).Length);
+    }
+
+    private async Task<IAsyncEnumerator<ReadOnlyMemory<byte>>> StartStreamAsync()
+    {
+        var frames = _rpc.CallAsync(_callee.PeerId, "stream", new byte[1], TimeSpan.FromMinutes(5)).GetAsyncEnumerator();
+        _frames.Writer.TryWrite([0]);
+        Assert.True(await frames.MoveNextAsync());
+        return frames;
+    }
+
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeSizedAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
+    {
+        Interlocked.Increment(ref _executions);
+        await Task.Yield();
+        yield return new byte[BitConverter.ToInt32(call.Payload.Span)];
+    }
+
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeStreamAsync([EnumeratorCancellation] CancellationToken stop)
+    {
+        try
+        {
+            await foreach (var frame in _frames.Reader.ReadAllAsync(stop))
+            {
+                yield return frame;
+            }
+        }
+        finally
+        {
+            _handlerEnded.TrySetResult();
+        }
+    }
+
+    private T Own<T>(T owned)
+        where T : IAsyncDisposable
+    {
+        _owned.Add(owned);
+        return owned;
+    }
+}
