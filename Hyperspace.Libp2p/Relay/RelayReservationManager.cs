@@ -194,7 +194,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
     private RelayCandidate? Describe(Entry entry, DateTimeOffset now, int wanted)
     {
         var (connection, offer) = (_switch.FindDirectConnection(entry.Relay), FindOffer(entry.Relay));
-        if (entry.Attempt is null && now < entry.RetryAt)
+        if (entry.Attempt is null && now < entry.RetryAt && !(entry.WasUnreachable && connection is not null))
         {
             return null;
         }
@@ -302,6 +302,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
             : TimeSpan.FromTicks(Math.Clamp(entry.Backoff.Ticks * 2, InitialBackoff.Ticks, RelayReservationLimits.MaxBackoff.Ticks));
         entry.RetryAt = now + entry.Backoff;
         entry.Failures = attempt.Listener is null ? entry.Failures + 1 : 0;
+        entry.WasUnreachable = attempt.Listener is null && _switch.FindDirectConnection(entry.Relay) is null;
         _lastFailure = failure;
         _logger.Log(entry.Configured.Length > 0 ? LogLevel.Information : LogLevel.Debug, "Reservation at relay {Relay} failed: {Reason}", entry.Relay, failure);
     }
@@ -342,6 +343,9 @@ public sealed class RelayReservationManager : IAsyncDisposable
         public Attempt? Attempt { get; set; }
 
         public int Failures { get; set; }
+
+        /// <summary>Whether the latest failure was a failed dial. The backoff then ends as soon as the relay is connected.</summary>
+        public bool WasUnreachable { get; set; }
 
         public TimeSpan Backoff { get; set; }
 

@@ -60,6 +60,30 @@ public class RelayAdmissionTests
     }
 
     [Fact]
+    public void Member_gets_a_reservation_and_a_circuit_when_strangers_have_used_every_slot()
+    {
+        var table = new RelayAdmission(Small with { MaxReservations = 1, MaxCircuits = 1, IsMember = peer => peer == Peers[5] });
+        Assert.Equal(RelayStatus.Ok, table.Reserve(Peers[0], "a", Start, out _));
+        Assert.Equal(RelayStatus.Ok, table.OpenCircuit(Peers[1], Peers[0], "a", Start, out _));
+        Assert.Equal(RelayStatus.ReservationRefused, table.Reserve(Peers[2], "a", Start, out _));
+        Assert.Equal(RelayStatus.ResourceLimitExceeded, table.OpenCircuit(Peers[2], Peers[0], "a", Start, out _));
+
+        Assert.Equal(RelayStatus.Ok, table.Reserve(Peers[5], "a", Start, out _));
+        Assert.Equal(RelayStatus.Ok, table.OpenCircuit(Peers[5], Peers[0], "a", Start, out _));
+        Assert.Equal(RelayStatus.Ok, table.OpenCircuit(Peers[2], Peers[5], "a", Start, out _));
+    }
+
+    [Fact]
+    public void Strangers_cannot_use_all_circuits_to_a_member()
+    {
+        var table = new RelayAdmission(Small with { IsMember = peer => peer == Peers[0] || peer == Peers[1] });
+        table.Reserve(Peers[0], "a", Start, out _);
+        var opened = Enumerable.Range(10, 100).Count(seed => table.OpenCircuit(PeerOf(seed), Peers[0], "b", Start, out _) == RelayStatus.Ok);
+        Assert.Equal(RelayServiceLimits.MaxCircuitsPerRelay / 2, opened);
+        Assert.Equal(RelayStatus.Ok, table.OpenCircuit(Peers[1], Peers[0], "b", Start, out _));
+    }
+
+    [Fact]
     public void Circuit_to_self_or_to_a_disconnected_peer_is_rejected()
     {
         var table = new RelayAdmission(Small);
