@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
@@ -34,6 +35,8 @@ internal sealed class IdentifyService(
 
     private static readonly string[] IdentifyProtocolIds = [Protocol];
     private static readonly string[] PushProtocolIds = [PushProtocol];
+    private readonly ConditionalWeakTable<PeerConnection, StrongBox<ulong>> _receivedSequences = [];
+    private readonly Lock _gate = new();
     private ulong _sequence;
 
     /// <summary>Requests the remote peer's Identify message. Returns false if the request fails.</summary>
@@ -80,16 +83,32 @@ internal sealed class IdentifyService(
 
     private byte[] CreateMessage(PeerConnection connection)
     {
-        // The sequence number is based on the clock, so it also increases across restarts.
-        var sequence = Math.Max((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), Volatile.Read(ref _sequence) + 1);
-        Volatile.Write(ref _sequence, sequence);
-        return new IdentifyMessage(listenAddresses(), protocols(), connection.RemoteAddress, agentVersion, sequence).Encode(keys);
+        IdentifyMessage message;
+        lock (_gate)
+        {
+            // The sequence number is based on the clock, so it also increases across restarts.
+            _sequence = Math.Max((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), _sequence + 1);
+            message = new IdentifyMessage(listenAddresses(), protocols(), connection.RemoteAddress, agentVersion, _sequence);
+        }
+
+        return message.Encode(keys);
     }
 
     private async Task ReceiveAsync(PeerStream stream, CancellationToken cancellationToken)
     {
         var bytes = await stream.ReadMessageAsync(SwitchLimits.MaxIdentifyBytes, cancellationToken).ConfigureAwait(false)
             ?? throw new IdentifyException("The remote peer closed the Identify stream without sending a message.");
-        onIdentified(stream.Connection, IdentifyMessage.Decode(bytes, stream.RemotePeer));
+        var message = IdentifyMessage.Decode(bytes, stream.RemotePeer);
+
+        // A push can overtake the response, whose older protocol list must not replace the pushed one.
+        var latest = _receivedSequences.GetOrCreateValue(stream.Connection);
+        lock (latest)
+        {
+            if (message.RecordSequence is not { } sequence || sequence >= latest.Value)
+            {
+                latest.Value = message.RecordSequence ?? latest.Value;
+                onIdentified(stream.Connection, message);
+            }
+        }
     }
 }

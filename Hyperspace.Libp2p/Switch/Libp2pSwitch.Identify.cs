@@ -77,10 +77,11 @@ public sealed partial class Libp2pSwitch
                 _pushRequested = false;
             }
 
+            // A peer that is not identified yet may already have received the old state.
             var targets = _connections
                 .All.Select(c => c.RemotePeer)
                 .Distinct()
-                .Where(p => _store.Find(p)?.Protocols.Contains(IdentifyService.PushProtocol) == true)
+                .Where(p => _store.Find(p)?.Protocols is not { Count: > 0 } known || known.Contains(IdentifyService.PushProtocol))
                 .Select(p => _connections.SelectBest(p, allowLimited: true))
                 .OfType<PeerConnection>();
             await Task.WhenAll(targets.Select(c => _identify.PushAsync(c, _stopped))).ConfigureAwait(false);
