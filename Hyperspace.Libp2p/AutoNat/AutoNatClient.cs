@@ -35,7 +35,6 @@ public sealed class AutoNatClient : IAsyncDisposable
     private readonly ReachabilityTracker _ipv4;
     private readonly ReachabilityTracker _ipv6;
     private readonly Dictionary<PeerConnection, Link> _links = [];
-    private readonly Dictionary<AddressFamily, IPAddress> _externalIps = [];
     private readonly RecentContacts<IPAddress> _contactedHosts = new(MaxContacts);
     private readonly RecentContacts<PeerId> _relayedPeers = new(MaxContacts);
     private (Reachability IPv4, Reachability IPv6) _published;
@@ -66,6 +65,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         peers.ConnectionIdentified += OnConnectionIdentified;
         peers.Dialing += OnDialing;
         peers.ListenAddressesChanged += Wake;
+        peers.ExternalAddressesChanged += Wake;
         peers.NetworkChanged += OnNetworkChanged;
     }
 
@@ -98,7 +98,7 @@ public sealed class AutoNatClient : IAsyncDisposable
     /// <exception cref="IOException">The peer is not connected directly, does not support AutoNAT, or violated the protocol.</exception>
     public async Task<DialBackStatus> RequestDialBackAsync(PeerId peer, CancellationToken cancellationToken = default)
     {
-        if (_switch.FindDirectConnection(peer) is not { } connection || IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip)
+        if (_switch.FindDirectConnection(peer) is not { } connection || GetRemoteIp(connection) is not { } ip)
         {
             throw new IOException($"Cannot request a dial-back from {peer}: the peer is not connected directly. Dial it first.");
         }
@@ -121,11 +121,14 @@ public sealed class AutoNatClient : IAsyncDisposable
         _switch.ConnectionIdentified -= OnConnectionIdentified;
         _switch.Dialing -= OnDialing;
         _switch.ListenAddressesChanged -= Wake;
+        _switch.ExternalAddressesChanged -= Wake;
         _switch.NetworkChanged -= OnNetworkChanged;
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         await _requests.DrainAsync().ConfigureAwait(false);
     }
+
+    private static IPAddress? GetRemoteIp(PeerConnection direct) => IpGroup.GetIpAddress(direct.RemoteAddress) ?? direct.Endpoints?.Remote.Address;
 
     private void Wake() => _wake.Writer.TryWrite(true);
 
@@ -181,7 +184,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         return new Request(server, tracker, tracker.Round, GetVoter(server, ip), tracker.Candidates);
     }
 
-    /// <summary>Derives the candidate addresses from the listen addresses and the IP address that most connected networks observe.</summary>
+    /// <summary>Derives the candidate addresses from the listen addresses and the external IP addresses.</summary>
     private void UpdateCandidates()
     {
         foreach (var closed in _links.Keys.Where(connection => !connection.IsUsable).ToArray())
@@ -189,19 +192,11 @@ public sealed class AutoNatClient : IAsyncDisposable
             _links.Remove(closed);
         }
 
-        foreach (var family in _links.Values.Where(link => link.Observed?.AddressFamily == link.Ip.AddressFamily).GroupBy(link => link.Ip.AddressFamily))
-        {
-            var current = _externalIps.GetValueOrDefault(family.Key);
-            _externalIps[family.Key] = family
-                .GroupBy(link => link.Observed!, link => ReachabilityTracker.GetNetwork(link.Ip))
-                .MaxBy(observers => (observers.Distinct().Count(), observers.Key.Equals(current)))!
-                .Key;
-        }
-
+        var external = _switch.ExternalAddresses.Select(address => address.Ip).ToArray();
         var own = _switch.GetAddressesToConfirm().ToLookup(address => IpGroup.GetIpAddress(address)?.AddressFamily);
         var now = _time.GetUtcNow();
-        _ipv4.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetwork]], _externalIps.Values, _options.PrivateNetwork), now);
-        _ipv6.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetworkV6]], _externalIps.Values, _options.PrivateNetwork), now);
+        _ipv4.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetwork]], external, _options.PrivateNetwork), now);
+        _ipv6.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetworkV6]], external, _options.PrivateNetwork), now);
     }
 
     private async Task ProbeAsync(Request request)
@@ -320,7 +315,7 @@ public sealed class AutoNatClient : IAsyncDisposable
             return;
         }
 
-        if (IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip || !(_options.PrivateNetwork || PublicAddress.IsPublic(ip)))
+        if (GetRemoteIp(connection) is not { } ip || !(_options.PrivateNetwork || PublicAddress.IsPublic(ip)))
         {
             return;
         }
@@ -330,14 +325,13 @@ public sealed class AutoNatClient : IAsyncDisposable
         var observed = message.ObservedAddress is { IsRelayed: false } address ? address.WithoutPeer() : null;
         lock (_gate)
         {
-            var known = _links.GetValueOrDefault(connection);
-            var observedIp = known?.Observed ?? (observed is null ? null : IpGroup.GetIpAddress(observed));
-            _links[connection] = new Link(ip, observedIp, message.Protocols.Contains(AutoNatMessages.Protocol));
+            var isNew = !_links.ContainsKey(connection);
+            _links[connection] = new Link(ip, message.Protocols.Contains(AutoNatMessages.Protocol));
             if (!connection.Inbound || mayBePunched || _relayedPeers.Contains(connection.RemotePeer) || _contactedHosts.Contains(IpGroup.From(ip)))
             {
                 _contactedHosts.Add(IpGroup.From(ip));
             }
-            else if (known is null && observed is not null && PublicAddress.IsPublic(ip) && GetTracker(ip).State.Verdict != Reachability.Public)
+            else if (isNew && observed is not null && PublicAddress.IsPublic(ip) && GetTracker(ip).State.Verdict != Reachability.Public)
             {
                 UpdateCandidates();
                 GetTracker(ip).RecordInbound(ip, observed, _time.GetUtcNow());
@@ -347,8 +341,8 @@ public sealed class AutoNatClient : IAsyncDisposable
         Wake();
     }
 
-    /// <summary>A direct connection to a public host, the IP address from which that host sees this peer, and whether the host serves AutoNAT.</summary>
-    private sealed record Link(IPAddress Ip, IPAddress? Observed, bool IsServer);
+    /// <summary>A direct connection to a public host, and whether the host serves AutoNAT.</summary>
+    private sealed record Link(IPAddress Ip, bool IsServer);
 
     private sealed record Request(PeerConnection Server, ReachabilityTracker Tracker, int Round, string Voter, IReadOnlyList<Multiaddr> Addresses);
 }

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.AutoNat.Wire;
@@ -111,6 +113,26 @@ public class AutoNatLoopbackTests
             DialBackStatus.DialError,
             await AskAsync(requester, server, AutoNatMessages.CreateRequest(requester.PeerId, other.Switch.ListenAddresses).ToLengthPrefixed())
         );
+    }
+
+    [Fact]
+    public async Task Dial_back_does_not_leave_from_the_listen_port()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        await using var requester = await TestSwitch.StartAsync();
+        await using var server = await TestSwitch.StartAsync(o => o with { IsPublic = _ => true });
+        _ = new AutoNatServer(server.Switch, Private);
+        await requester.Switch.DialAsync(server.Address);
+        var request = AutoNatMessages.CreateRequest(requester.PeerId, [Multiaddr.FromTcp((IPEndPoint)listener.LocalEndpoint)]);
+        var response = AskAsync(requester, server, request.ToLengthPrefixed());
+
+        using (var dialBack = await listener.AcceptSocketAsync().WaitAsync(TestSwitch.Timeout))
+        {
+            Assert.NotEqual(server.Address.WithoutPeer(), Multiaddr.FromTcp((IPEndPoint)dialBack.RemoteEndPoint!));
+        }
+
+        Assert.Equal(DialBackStatus.DialError, await response);
     }
 
     [Fact]
