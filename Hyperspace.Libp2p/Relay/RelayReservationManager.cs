@@ -69,7 +69,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
         }
     }
 
-    /// <summary>Reports how other peers can dial this peer. A peer that is public over IPv4 needs no relay. One that is public only over IPv6 needs one.</summary>
+    /// <summary>Sets the reachability. A peer that is public over IPv4 needs no relay. A peer that is public only over IPv6 needs one.</summary>
     public void SetPublic(bool ipv4, bool ipv6)
     {
         Volatile.Write(
