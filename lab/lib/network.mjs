@@ -140,7 +140,6 @@ export class Host {
     await Promise.all(this.#daemons.map((daemon) => daemon.stop()));
     // A peer that was started with --detach is not among the daemons.
     await exec(['bash', '-c', `kill -KILL $(ip netns pids ${this.name})`], { check: false });
-    if (this.#uplink) await this.ip('link del eth0');
     await exec(['ip', 'netns', 'del', this.name]);
   }
 }
