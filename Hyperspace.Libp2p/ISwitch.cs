@@ -61,7 +61,7 @@ public interface ISwitch
     /// <summary>The peers with at least one open connection. Relayed connections with a data or time limit do not count.</summary>
     IReadOnlyCollection<PeerId> ConnectedPeers { get; }
 
-    /// <summary>The peers that are connected only through relays with a data or time limit. Small calls reach them, but gossip and bulk transfers do not.</summary>
+    /// <summary>The peers that are connected only through limited circuits. Small calls reach them, but gossip and bulk transfers do not.</summary>
     IReadOnlyCollection<PeerId> LimitedPeers => [];
 
     /// <summary>

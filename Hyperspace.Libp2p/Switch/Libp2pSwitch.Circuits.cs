@@ -174,8 +174,8 @@ public sealed partial class Libp2pSwitch
             return;
         }
 
-        var connections = GetConnections(peer);
-        if (connections.Any(other => other.IsIdentified && other.IsUsable && !other.IsSilent && other.Replaces(connection)))
+        // A new connection starts a ping on the older ones, so a dead connection does not replace its own successor.
+        if (GetConnections(peer).Any(other => other is { IsIdentified: true, IsUsable: true, HasPendingProbe: false } && other.Replaces(connection)))
         {
             connection.Retire();
         }

@@ -45,7 +45,7 @@ internal sealed partial class PeerConnection
     public bool Replaces(PeerConnection other) =>
         Rank != other.Rank ? Rank < other.Rank
         : Limited ? Inbound == other.Inbound && StartedAt > other.StartedAt
-        : !Inbound && !other.Inbound && StartedAt < other.StartedAt && !HasPendingProbe && RemoteAddress.Equals(other.RemoteAddress);
+        : !Inbound && !other.Inbound && StartedAt < other.StartedAt && RemoteAddress.Equals(other.RemoteAddress);
 
     /// <summary>Asks the open streams to continue on another connection.</summary>
     public void RequestMove()

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
+import { formCircle, gossipLesson, largerThanCircuit } from '../lib/scenarios.mjs';
 import { sleep, stopwatch } from '../lib/system.mjs';
 import { Trade } from '../lib/trade.mjs';
 
-export const summary = 'Both routers are symmetric and only kubo relays. Small calls outlast the byte limit and the time limit of a circuit.';
+export const summary = 'Both routers are symmetric and only kubo relays. Small calls and a circle outlast the limits of a circuit. A large result is refunded.';
 export const programs = ['ipfs'];
 
 const circuitBytes = 128 * 1024;
@@ -18,7 +19,15 @@ export default async function (lab) {
     // No call is retried: the peers must renew their circuits before the relay closes them.
     const bytes = 4096;
     for (let sent = 0; sent < 3 * circuitBytes; sent += bytes) await trade.call({ bytes });
-    for (const elapsed = stopwatch(); elapsed() < circuitSeconds + 10; await sleep(2)) await trade.call();
+    await trade.call({ bytes: 90_000 });
+    await assert.rejects(trade.call({ bytes: largerThanCircuit }), /TOO_LARGE.*was refunded/);
+
+    // The tool is slow, so that a call is in flight when its circuit is replaced.
+    await formCircle(alice, bob);
+    trade.server.beforeResponse = () => sleep(5);
+    for (const elapsed = stopwatch(); elapsed() < circuitSeconds + 10; ) await trade.call();
+    await Promise.all([gossipLesson(alice, bob), gossipLesson(bob, alice)]);
+    assert.deepEqual(await alice.neighbours(), [bob.id]);
 
     await trade.assertPaidOnce();
     assert.ok(!(await bob.host.isConnectedTo(alice.host.publicAddress)), 'The path must be relayed, or this case tests nothing.');

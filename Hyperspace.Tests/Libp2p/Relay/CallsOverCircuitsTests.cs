@@ -5,7 +5,6 @@ using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Rpc;
-using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Libp2p.Switch;
 using Microsoft.Extensions.Time.Testing;
 
@@ -139,10 +138,17 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     {
         await StartAsync();
         var other = await StartRelayAsync(limit: null);
-        var address = (await _callee.ListenAtAsync(other.Address)).WithoutPeer();
-        await Eventually.TrueAsync(() => _caller.Switch.GetConnections(_callee.PeerId) is [{ IsIdentified: true } only] && only.RemoteAddress.Equals(address));
+        var first = _caller.Switch.GetConnections(_callee.PeerId)[0];
+        await _callee.ListenAtAsync(other.Address);
 
-        await other.Switch.DisposeAsync();
+        // The caller tries the new relay, and the new circuit replaces the first one.
+        var circuits = await Eventually.PollAsync(
+            () => Task.FromResult(_caller.Switch.GetConnections(_callee.PeerId)),
+            all => all is [{ IsIdentified: true } only] && only != first
+        );
+        var address = circuits[0].RemoteAddress;
+
+        await (address.ToString().Contains(other.PeerId.ToString(), StringComparison.Ordinal) ? other : _relay).Switch.DisposeAsync();
         await Eventually.TrueAsync(() => _caller.Switch.GetConnections(_callee.PeerId).Any(c => c.IsIdentified && !c.RemoteAddress.Equals(address)));
         await CallAsync(requestBytes: 4, responseBytes: 1);
     }
