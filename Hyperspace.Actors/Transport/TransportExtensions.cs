@@ -99,7 +99,7 @@ public static class TransportExtensions
             {
                 var loggers = resolver.GetService<ILoggerFactory>();
                 var (network, pubSub, routing) = (resolver.GetService<ISwitch>(), resolver.GetService<IPubSub>(), resolver.GetService<IContentRouting>());
-                PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count);
+                PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count + network.LimitedPeers.Count);
                 registry.Register<ActorKeys.Connections>(system.ActorOf(ActorProps.Create(() => new ConnectionGuardian(network, loggers)), "connections"));
                 registry.Register<ActorKeys.Gossip>(system.ActorOf(ActorProps.Create(() => new GossipGuardian(pubSub, loggers)), "gossip"));
                 registry.Register<ActorKeys.Dht>(system.ActorOf(ActorProps.Create(() => new DhtGuardian(routing, loggers)), "dht"));

@@ -14,9 +14,11 @@ internal sealed class NetworkMonitor(PeerOptions options, ISwitch neighbours, Li
 {
     /// <summary>Returns the current state.</summary>
     public NetworkSnapshot GetSnapshot() =>
-        new(options, neighbours.ConnectedPeers.Count, autoNat.State.Verdict, network.ListenAddresses, network.Connectivity.Results);
+        new(options, GetNeighbours().Count(), autoNat.State.Verdict, network.ListenAddresses, network.Connectivity.Results);
 
     /// <summary>Returns the connected Hyperspace peers with the path that calls to each peer take.</summary>
     public IReadOnlyList<(PeerId Peer, ConnectionPath Path)> GetPaths() =>
-        [.. from peer in neighbours.ConnectedPeers let path = network.GetPath(peer) where path is not null select (peer, path)];
+        [.. from peer in GetNeighbours() let path = network.GetPath(peer) where path is not null select (peer, path)];
+
+    private IEnumerable<PeerId> GetNeighbours() => neighbours.ConnectedPeers.Union(neighbours.LimitedPeers);
 }

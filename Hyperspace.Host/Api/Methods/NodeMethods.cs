@@ -80,7 +80,7 @@ internal sealed class NodeMethods(
             options.AgentVersion,
             ApiResults.FormatEnum(options.Profile),
             Math.Round((time.GetUtcNow() - _startedAt).TotalSeconds, 3),
-            network.ConnectedPeers.Count,
+            network.ConnectedPeers.Union(network.LimitedPeers).Count(),
             [.. pubSub.Topics.Order(StringComparer.Ordinal)],
             routing.RoutingTableSize,
             new Dto.GossipCounters(counters.Published, counters.Delivered, counters.Duplicates, counters.Rejected, counters.BytesIn, counters.BytesOut),
