@@ -101,16 +101,7 @@ internal static class KademliaMessages
     /// displace the relay addresses, the only ones that work behind NAT.
     /// </summary>
     public static IReadOnlyList<Multiaddr> Prioritize(IReadOnlyList<Multiaddr> addresses, int max) =>
-        addresses.Count <= max
-            ? addresses
-            :
-            [
-                .. addresses
-                    .Where(a => a.IsRelayed)
-                    .OrderBy(a => a.Components[0].Protocol != "ip4")
-                    .Take(max / 2)
-                    .Union(addresses.OrderBy(a => a.IsRelayed).ThenByDescending(PublicAddress.IsPublic).ThenBy(PublicAddress.IsLoopback)),
-            ];
+        addresses.Count <= max ? addresses : [.. AddressRanking.Diversify(addresses)];
 
     private static Multiaddr? ReadAddress(ReadOnlySpan<byte> bytes, PeerId owner)
     {

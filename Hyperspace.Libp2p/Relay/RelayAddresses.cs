@@ -9,8 +9,7 @@ internal static class RelayAddresses
     private const int MaxAnnounced = 3;
 
     /// <summary>Returns whether an address is direct and has a public IP address or a DNS name.</summary>
-    public static bool IsGlobal(Multiaddr address) =>
-        !address.IsRelayed && (PublicAddress.IsPublic(address) || address.Components[0].Protocol.StartsWith("dns", StringComparison.Ordinal));
+    public static bool IsGlobal(Multiaddr address) => !address.IsRelayed && AddressRanking.IsGlobal(address);
 
     /// <summary>Returns whether an address requires IPv6.</summary>
     public static bool IsIPv6(Multiaddr address) => address.Components[0].Protocol is "ip6" or "dns6";

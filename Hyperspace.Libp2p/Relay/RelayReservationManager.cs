@@ -158,7 +158,13 @@ public sealed class RelayReservationManager : IAsyncDisposable
     private void Reconcile()
     {
         var (now, wanted) = (_time.GetUtcNow(), Volatile.Read(ref _wanted));
-        var candidates = _entries.Values.OrderBy(e => e.Order).Select(e => Describe(e, now, wanted)).OfType<RelayCandidate>().ToDictionary(c => c.Relay);
+
+        // Other peers know the addresses of the older reservations.
+        var candidates = _entries
+            .Values.OrderBy(e => (e.Attempt?.StartedAt ?? now, e.Order))
+            .Select(e => Describe(e, now, wanted))
+            .OfType<RelayCandidate>()
+            .ToDictionary(c => c.Relay);
         foreach (var entry in RelaySelection.Select(candidates.Values, wanted).Select(relay => _entries[relay]).Where(e => e.Attempt is null))
         {
             if (entry.Configured.Length > 0 || _entries.Values.Count(e => e is { Configured: [], Attempt: not null }) < RelayReservationLimits.MaxReservations)
@@ -177,11 +183,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
             }
 
             attempt.ReplacedAt = attempt.Listener is null || retained.Contains(entry.Relay) ? null : attempt.ReplacedAt ?? now;
-            if (
-                wanted == 0
-                || !candidates.TryGetValue(entry.Relay, out var candidate)
-                || now - attempt.ReplacedAt >= (candidate.State == RelayState.Doubtful ? TimeSpan.Zero : RelayReservationLimits.HandoverPeriod)
-            )
+            if (wanted == 0 || !candidates.ContainsKey(entry.Relay) || now - attempt.ReplacedAt >= RelayReservationLimits.HandoverPeriod)
             {
                 attempt.Release.Cancel();
             }
@@ -211,15 +213,13 @@ public sealed class RelayReservationManager : IAsyncDisposable
             return null;
         }
 
-        entry.SilentSince = connection is { HasPendingProbe: true } && connection.LastReceivedAt == entry.LastReceivedAt ? entry.SilentSince ?? now : null;
-        entry.LastReceivedAt = connection?.LastReceivedAt ?? 0;
         entry.Rank =
             entry.Configured.Length > 0 ? RelayRank.Configured
             : offer is null ? entry.Rank
             : _options.Rank!(offer);
         var state = entry.Attempt switch
         {
-            _ when connection is null || now - entry.SilentSince >= RelayReservationLimits.ResponseTimeout => RelayState.Doubtful,
+            _ when connection is null or { IsSilent: true, IsLoopback: false } => RelayState.Doubtful,
             null => RelayState.Connected,
             { Listener: not null } => RelayState.Reserved,
             var attempt => now - attempt.StartedAt < RelayReservationLimits.ResponseTimeout ? RelayState.Requested : RelayState.Doubtful,
@@ -352,10 +352,6 @@ public sealed class RelayReservationManager : IAsyncDisposable
         public DateTimeOffset RetryAt { get; set; }
 
         public DateTimeOffset LastReservedAt { get; set; }
-
-        public long LastReceivedAt { get; set; }
-
-        public DateTimeOffset? SilentSince { get; set; }
     }
 
     private sealed class Attempt(DateTimeOffset startedAt, CancellationTokenSource release)

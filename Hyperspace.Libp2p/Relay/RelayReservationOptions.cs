@@ -14,7 +14,7 @@ public static class RelayReservationLimits
     /// <summary>The maximum number of disconnected relays that are dialed again.</summary>
     public const int MaxFormerRelays = 4;
 
-    /// <summary>How long a request or a ping may stay unanswered before another relay is used.</summary>
+    /// <summary>How long a request may stay unanswered before another relay is used.</summary>
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a reservation is retained after a better relay replaced it, because other peers still know only the old address.</summary>

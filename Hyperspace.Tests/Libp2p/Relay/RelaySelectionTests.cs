@@ -69,7 +69,7 @@ public class RelaySelectionTests
         var circuit = Multiaddr.Parse($"/ip4/11.1.0.2/tcp/4001/p2p/{Candidate().Relay}/p2p-circuit");
         var global = Multiaddr.Parse("/ip6/2606:4700::1/tcp/7421");
         Multiaddr[] addresses = [.. Enumerable.Range(1, 10).Select(n => Multiaddr.Parse($"/ip4/172.16.{n}.1/tcp/7421")), global, circuit];
-        Assert.Equal([circuit, global, .. addresses[..10]], KademliaMessages.Prioritize(addresses, 8));
+        Assert.Equal([global, addresses[0], circuit, .. addresses[1..10]], KademliaMessages.Prioritize(addresses, 8));
     }
 
     private static Multiaddr[] Parse(params string[] addresses) => [.. addresses.Select(Multiaddr.Parse)];
