@@ -10,7 +10,7 @@ export default async function (lab) {
   await lab.ipfs({ count: 2 });
   await lab.repeat(async () => {
     const host = await lab.publicHost('server');
-    await host.ip('addr add 2d00:ffff::2/16 dev eth0 nodad');
+    await host.ip('addr add 2d00:ffff::2/16 dev eth0 nodad', 'route add default via 2d00::1');
     await host.nft('table ip firewall { chain input { type filter hook input priority 0; iifname "eth0" ct state new drop; }; }');
     const server = await lab.peer(host);
     await until('the server to be private with two relays', async () => {
