@@ -120,7 +120,7 @@ internal sealed class MdnsLink : IAsyncDisposable
         }
         catch (SocketException e)
         {
-            // For example, a new IPv6 address is still tentative. The next query retries.
+            _queries.OnSendFailed(Now);
             _logger.LogDebug("Failed to send an mDNS packet on {Interface}: {Reason}", Interface.Name, e.Message);
         }
     }

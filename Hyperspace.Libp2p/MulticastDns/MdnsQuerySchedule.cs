@@ -6,7 +6,11 @@ namespace Hyperspace.Libp2p.MulticastDns;
 /// </summary>
 internal sealed class MdnsQuerySchedule(TimeSpan maxInterval)
 {
+    private const int MaxSendRetries = 16;
+    private static readonly TimeSpan SendRetryDelay = TimeSpan.FromMilliseconds(250);
+
     private TimeSpan _interval;
+    private int _sendRetries;
 
     /// <summary>The time of the next query.</summary>
     public DateTimeOffset DueAt { get; private set; } = DateTimeOffset.MinValue;
@@ -22,6 +26,15 @@ internal sealed class MdnsQuerySchedule(TimeSpan maxInterval)
         _interval = TimeSpan.FromTicks(Math.Min(maxInterval.Ticks, Math.Max(TimeSpan.TicksPerSecond, _interval.Ticks * 2)));
         DueAt = now + _interval;
         return true;
+    }
+
+    /// <summary>Restarts the schedule soon, a limited number of times. A new IPv6 address is unusable during duplicate address detection.</summary>
+    public void OnSendFailed(DateTimeOffset now)
+    {
+        if (_sendRetries < MaxSendRetries)
+        {
+            (_sendRetries, _interval, DueAt) = (_sendRetries + 1, TimeSpan.Zero, now + SendRetryDelay);
+        }
     }
 
     /// <summary>

@@ -100,6 +100,22 @@ public class MdnsDiscoveryTests
     }
 
     [Fact]
+    public void Failed_query_is_retried_quickly_a_limited_number_of_times()
+    {
+        var schedule = new MdnsQuerySchedule(TimeSpan.FromMinutes(1));
+        var now = DateTimeOffset.UnixEpoch;
+        var delays = new List<double>();
+        while (delays.Count < 18 && schedule.TryTake(now))
+        {
+            schedule.OnSendFailed(now);
+            delays.Add((schedule.DueAt - now).TotalSeconds);
+            now = schedule.DueAt;
+        }
+
+        Assert.Equal([.. Enumerable.Repeat(0.25, 16), 1, 2], delays);
+    }
+
+    [Fact]
     public void Repeated_advertisement_is_dialed_a_bounded_number_of_times_until_it_changes()
     {
         using var keys = KeyPair.Generate();
