@@ -129,8 +129,9 @@ export async function mapPorts(lab, protocol) {
   if (protocol === 'NAT-PMP') await router.nft('add rule inet filter input udp dport 5351 @th,64,8 2 drop');
   const { daemon, rules } = await startPortMapping(router, options);
   const [alice, carol, bob] = await lab.peers([await lab.lanHost('alice', router), await lab.lanHost('carol', router), await lab.publicHost('bob')]);
-  const mapped = (peer) =>
-    until(`${peer.name} to announce a mapped address`, async () => (await peer.addresses()).find((address) => address.startsWith(`${router.multiaddr}/`)));
+  // The peers may also relay for each other, and those addresses start with the router's address too.
+  const isMapped = (address) => address.startsWith(`${router.multiaddr}/`) && !address.includes('/p2p-circuit');
+  const mapped = (peer) => until(`${peer.name} to announce a mapped address`, async () => (await peer.addresses()).find(isMapped));
   const portOf = (address) => address.split('/')[4];
   const [address, other] = [await mapped(alice), await mapped(carol)];
   assert.notEqual(portOf(address), portOf(other));
