@@ -4,8 +4,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Keys;
 
 /// <summary>
-/// Verifies the signatures with which a remote libp2p node proves its identity: Ed25519, or RSA as used by older IPFS nodes (libp2p/specs peer-ids). Application
-/// data is verified with <see cref="PublicKey"/>, which accepts only Ed25519.
+/// Verifies the signatures with which a remote libp2p node proves its identity: Ed25519, or RSA as used by older IPFS nodes (libp2p/specs peer-ids).
+/// Application data is verified with <see cref="PublicKey"/>, which accepts only Ed25519.
 /// </summary>
 internal static class IdentityKey
 {
