@@ -1,4 +1,4 @@
-# Runs three peers that discover each other with multicast DNS:
+# Runs three peers that discover each other with multicast DNS, without joining the public network:
 #   docker compose -f docker/compose.yml up --build
 #   docker compose -f docker/compose.yml exec peer-1 hyperspace peers
 # The peers are strangers to each other. To share runs, lessons and notes, put them into a circle:
@@ -11,7 +11,7 @@ x-peer: &peer
   build:
     context: ..
     dockerfile: docker/Dockerfile
-  command: [start, --mdns]
+  command: [start, --mdns, --network, "off"]
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true

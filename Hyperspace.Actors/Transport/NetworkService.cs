@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Hosting;
 
@@ -8,10 +9,18 @@ namespace Hyperspace.Actors.Transport;
 /// a constructor parameter so that dependency injection creates them before the network starts. Their handlers are thus registered before any remote peer
 /// connects.
 /// </summary>
-internal sealed class NetworkService(Libp2pSwitch network, NetworkProtocols protocols) : IHostedService
+internal sealed class NetworkService(Libp2pSwitch network, NetworkProtocols protocols, PeerOptions options) : IHostedService
 {
+    /// <summary>The <see cref="AppContext"/> switch with which a test suite rejects any peer that would contact the real public network.</summary>
+    public const string ForbidBuiltInBootstrapSwitch = "Hyperspace.ForbidBuiltInBootstrap";
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
+        if (options is { JoinsNetwork: true, PublicBootstrap: null } && AppContext.TryGetSwitch(ForbidBuiltInBootstrapSwitch, out var isSet) && isSet)
+        {
+            throw new InvalidOperationException($"{ForbidBuiltInBootstrapSwitch} is set. Listen only on loopback, or set PeerOptions.PublicBootstrap.");
+        }
+
         await network.StartAsync(cancellationToken).ConfigureAwait(false);
         protocols.Reachability.Start();
     }

@@ -3,7 +3,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>Runs the CLI as a child process, without inheriting any <c>HYPERSPACE_</c> environment variables.</summary>
+/// <summary>Runs the CLI as a child process, with no <c>HYPERSPACE_</c> environment variables except those of <see cref="NetworkGuard"/>.</summary>
 internal static class Cli
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
@@ -26,6 +26,7 @@ internal static class Cli
             start.Environment.Remove(name);
         }
 
+        NetworkGuard.Apply(start);
         foreach (var (name, value) in environment ?? new Dictionary<string, string>())
         {
             start.Environment[name] = value;

@@ -18,6 +18,7 @@ internal static class Shell
             WorkingDirectory = Path.GetTempPath(),
         };
         start.Environment.Clear();
+        NetworkGuard.Apply(start);
         start.Environment["PATH"] = "/usr/local/bin:/usr/bin:/bin";
         foreach (var (name, value) in environment)
         {

@@ -193,6 +193,7 @@ internal sealed class CodingAgent : IDisposable
             RedirectStandardError = true,
         };
         start.Environment.Clear();
+        NetworkGuard.Apply(start);
         foreach (var (name, value) in variables.Concat(Variables).Where(variable => variable.Value is not null))
         {
             start.Environment[name] = value;

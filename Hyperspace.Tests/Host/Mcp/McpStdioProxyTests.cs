@@ -18,7 +18,8 @@ public sealed class McpStdioProxyTests(PaidPeerFixture seller) : IClassFixture<P
 
     public Task InitializeAsync()
     {
-        _proxy = Cli.Start(new Dictionary<string, string> { ["HYPERSPACE_LOG"] = "Debug" }, "mcp", "--data", _directory.FullName);
+        var environment = new Dictionary<string, string> { ["HYPERSPACE_LOG"] = "Debug", ["HYPERSPACE_LISTEN"] = "/ip4/127.0.0.1/tcp/0" };
+        _proxy = Cli.Start(environment, "mcp", "--data", _directory.FullName);
         _api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = _directory.FullName });
         return Task.CompletedTask;
     }

@@ -1,0 +1,36 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Transport;
+
+namespace Hyperspace.Tests;
+
+/// <summary>Keeps every peer that a test starts away from the real public network, even if the test forgets to listen on loopback.</summary>
+internal static class NetworkGuard
+{
+    /// <summary>The variables for child processes. The bootstrap list is a closed loopback port, in case a test passes <c>--network public</c>.</summary>
+    public static IReadOnlyDictionary<string, string> Variables { get; } =
+        new Dictionary<string, string>
+        {
+            ["HYPERSPACE_NETWORK"] = "off",
+            ["HYPERSPACE_PUBLIC_BOOTSTRAP"] = "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEGiCKVJDBPRtN8PEPQnQ1Nq6GLbxFcaJxZV8KzCeSvHH",
+        };
+
+    /// <summary>Adds the variables to a child process that does not inherit them.</summary>
+    public static void Apply(ProcessStartInfo start)
+    {
+        foreach (var (name, value) in Variables)
+        {
+            start.Environment[name] = value;
+        }
+    }
+
+    [ModuleInitializer]
+    internal static void Install()
+    {
+        AppContext.SetSwitch(NetworkService.ForbidBuiltInBootstrapSwitch, true);
+        foreach (var (name, value) in Variables)
+        {
+            Environment.SetEnvironmentVariable(name, value);
+        }
+    }
+}
