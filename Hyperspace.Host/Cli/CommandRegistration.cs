@@ -17,6 +17,7 @@ internal static class CommandRegistration
         root.Subcommands.Add(DemoCommand.Create());
         root.Subcommands.Add(DoctorCommand.Create());
         root.Subcommands.Add(ConfigCommand.Create());
+        root.Subcommands.Add(NetworkCommand.Create());
         root.Subcommands.Add(ClusterCommand.Create());
         root.Subcommands.Add(AkkaCommand.Create());
         root.Subcommands.Add(IdentityCommand.Create());

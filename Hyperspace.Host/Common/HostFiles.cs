@@ -21,12 +21,20 @@ internal static class HostFiles
     /// <summary>The name of the folder with the formatting that <c>hyperspace mcp uninstall</c> restores.</summary>
     public const string InstallPatches = "mcp-install";
 
+    /// <summary>The name of the file that holds the network mode that the user selected last.</summary>
+    public const string NetworkMode = "network-mode";
+
+    /// <summary>The name of the file that holds the network mode whose disclosure notice the user has seen.</summary>
+    public const string NetworkNotice = "network-notice";
+
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
             new DataFile(Configuration, DataFileUses.Backup),
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ImportedRuns, DataFileUses.Backup),
+            new DataFile(NetworkMode, DataFileUses.Backup | DataFileUses.Export),
+            new DataFile(NetworkNotice),
             new DataFile(HookSocket),
             new DataFile(InstallPatches, Kind: DataFileKind.Folder),
             new DataFile(DataDirectoryLock.FileName),

@@ -43,11 +43,11 @@ public class PeerStoresTests
     [InlineData(
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json config.json challenge-key akka.pfx akka-clients.json database "
-            + "webhooks.json peers imported-runs threads circles.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
+            + "network-mode webhooks.json peers imported-runs threads circles.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
     )]
     [InlineData(
         DataFileUses.Export,
-        "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx akka-clients.json chains.json api-token database"
+        "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx akka-clients.json chains.json network-mode api-token database"
     )]
     [InlineData(DataFileUses.Failover, "webhooks.json peers akka-clients.json memory-holders threads")]
     [InlineData(DataFileUses.RequiredKey, "identity.key wallet.key")]

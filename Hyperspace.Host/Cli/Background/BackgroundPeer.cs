@@ -23,11 +23,17 @@ internal static partial class BackgroundPeer
     // Options that apply to a single start and are not saved.
     private static readonly string[] TransientOptions = ["--detach", "-d", "--json", "--stop-with-stdin"];
 
+    // Options with a value that are not saved. The network mode has its own file, and a saved option would override 'hyperspace network'.
+    private static readonly string[] TransientValueOptions = ["--data", NetworkConsent.OptionName];
+
     /// <summary>The environment variable that makes the background peer detach from its parent's terminal session.</summary>
     private const string BackgroundVariable = "HYPERSPACE_BACKGROUND";
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Whether this process is a background peer, whose output goes to the log file.</summary>
+    public static bool IsCurrentProcess => Environment.GetEnvironmentVariable(BackgroundVariable) is not null;
 
     /// <summary>
     /// Starts a background peer and waits until its API is ready. Returns false if the data directory is in use by another peer process, including one that is
@@ -131,11 +137,11 @@ internal static partial class BackgroundPeer
         var saved = new List<string>();
         for (var i = 0; i < arguments.Count; i++)
         {
-            if (arguments[i] == "--data")
+            if (TransientValueOptions.Contains(arguments[i]))
             {
                 i++;
             }
-            else if (!TransientOptions.Contains(arguments[i]) && !arguments[i].StartsWith("--data=", StringComparison.Ordinal))
+            else if (!TransientOptions.Contains(arguments[i]) && !TransientValueOptions.Contains(arguments[i].Split('=', ':')[0]))
             {
                 saved.Add(arguments[i]);
             }
@@ -153,7 +159,7 @@ internal static partial class BackgroundPeer
     /// </summary>
     public static void DetachFromTerminal()
     {
-        if (Environment.GetEnvironmentVariable(BackgroundVariable) is not null && !OperatingSystem.IsWindows())
+        if (IsCurrentProcess && !OperatingSystem.IsWindows())
         {
             // setsid fails only for a process group leader, which is already in its own session.
             _ = SetSession();

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -32,9 +33,11 @@ internal static class IdentityCommand
     /// <exception cref="CommandException">The key files are unusable.</exception>
     public static PeerIdentity Load(ParseResult parsed)
     {
+        var data = parsed.GetValue(CommonOptions.Data)!.FullName;
+        new NetworkConsent(data).Initialize();
         try
         {
-            return IdentityStore.LoadOrCreate(parsed.GetValue(CommonOptions.Data)!.FullName, TimeProvider.System);
+            return IdentityStore.LoadOrCreate(data, TimeProvider.System);
         }
         catch (Exception e) when (e is IdentityStoreException or InvalidDataException or IOException or UnauthorizedAccessException)
         {

@@ -48,6 +48,12 @@ internal static class StartCommand
 
                 BackgroundPeer.DetachFromTerminal();
                 var (peerOptions, port) = options.Read(parsed);
+                var consent = PrintNetworkNotice(parsed, options, peerOptions);
+                if (options.IsNetworkSelected(parsed) || !consent.IsUndecided)
+                {
+                    consent.Save(peerOptions.Network);
+                }
+
                 using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
                 if (parsed.GetValue(stopWithStdin))
                 {
@@ -63,6 +69,7 @@ internal static class StartCommand
                     }
 
                     BackgroundPeer.SaveOptions(peerOptions.DataDirectory, [.. parsed.Tokens.Select(t => t.Value).SkipWhile(t => t != Name).Skip(1)]);
+                    MarkNoticeShown(parsed, peerOptions);
                     PrintReady(peer, parsed.GetValue(CommonOptions.Json));
                     await peer.RunAsync(stop.Token);
                     if (!peer.HasLostLeadership)
@@ -85,7 +92,8 @@ internal static class StartCommand
     /// <summary>Starts the peer in a background process with the same arguments.</summary>
     private static async Task<int> DetachAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken)
     {
-        if (options.Read(parsed).Options.Database?.Cluster is not null)
+        var peerOptions = options.Read(parsed).Options;
+        if (peerOptions.Database?.Cluster is not null)
         {
             throw CommandException.Usage(
                 "--detach cannot be combined with --cluster. --detach waits until the process is ready, but a follower in a cluster may wait for "
@@ -95,6 +103,7 @@ internal static class StartCommand
 
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         var arguments = parsed.Tokens.Select(t => t.Value).Where(t => t is not (Name or "--detach" or "-d"));
+        PrintNetworkNotice(parsed, options, peerOptions);
         using (ProgressIndicator.Start("Starting the peer and replaying its journals"))
         {
             if (!await BackgroundPeer.StartAsync(data, arguments, cancellationToken))
@@ -103,6 +112,7 @@ internal static class StartCommand
             }
         }
 
+        MarkNoticeShown(parsed, peerOptions);
         using var client = ApiClient.ForDataDirectory(data);
         var info = await client.CallAsync("node.info", null, cancellationToken);
         Console.Out.WriteLine(
@@ -113,6 +123,27 @@ internal static class StartCommand
                     + $"Log file: {Path.Combine(data, BackgroundFiles.LogFileName)}"
         );
         return 0;
+    }
+
+    /// <summary>Prints the disclosure notice or the opt-in hint, if one is due. Uses stderr, because scripts parse the output.</summary>
+    private static NetworkConsent PrintNetworkNotice(ParseResult parsed, StartOptions options, PeerOptions peerOptions)
+    {
+        var consent = new NetworkConsent(peerOptions.DataDirectory);
+        foreach (var line in consent.GetStartNotice(peerOptions, options.IsNetworkSelected(parsed)))
+        {
+            Console.Error.WriteLine(line);
+        }
+
+        return consent;
+    }
+
+    // Nobody reads the output of a peer that an MCP client or an SDK starts, so the next manual start repeats the notice.
+    private static void MarkNoticeShown(ParseResult parsed, PeerOptions peerOptions)
+    {
+        if (peerOptions.JoinsNetwork && !BackgroundPeer.IsCurrentProcess && !parsed.GetValue(CommonOptions.Json))
+        {
+            new NetworkConsent(peerOptions.DataDirectory).MarkNoticeShown(peerOptions.Network);
+        }
     }
 
     /// <summary>

@@ -109,6 +109,8 @@ internal static class CommandExamples
         "ledger limit PEER_ID 25",
         "ledger received PEER_ID 12.50 --reference invoice-17",
         "ledger paid PEER_ID 12.50 --reference invoice-18",
+        "network public",
+        "network off",
         "peers",
         "connect /ip4/203.0.113.7/tcp/7421/p2p/PEER_ID",
         "identity",

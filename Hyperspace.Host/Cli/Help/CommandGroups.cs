@@ -18,7 +18,7 @@ internal static class CommandGroups
         ),
         ("Tasks", ["task"]),
         ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger"]),
-        ("Network", ["peers", "connect", "identity", "reputation", "rate", "net"]),
+        ("Network", ["network", "peers", "connect", "identity", "reputation", "rate", "net"]),
         ("Operations", ["doctor", "logs", "config", "backup", "restore", "cluster", "akka", "completion"]),
     ];
 }

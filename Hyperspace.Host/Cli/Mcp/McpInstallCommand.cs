@@ -4,6 +4,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
 
@@ -55,6 +56,7 @@ internal static class McpInstallCommand
                         server = server.WithPin(await CreatePinAsync(data, id, cancellationToken));
                     }
 
+                    PrintNetworkNotice(GetPatchDirectory(server));
                     if (client is null)
                     {
                         Console.Out.WriteLine("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
@@ -108,6 +110,15 @@ internal static class McpInstallCommand
                 }
             )
         );
+    }
+
+    // HYPERSPACE_NETWORK is ignored, because the client may start the peer without this shell's variables.
+    private static void PrintNetworkNotice(string dataDirectory)
+    {
+        var consent = new NetworkConsent(dataDirectory);
+        var mode = NetworkConsent.Parse(consent.ReadConfigured() ?? consent.ReadDefault());
+        Console.Out.WriteLine(string.Join(Environment.NewLine, consent.Describe(mode)));
+        Console.Out.WriteLine();
     }
 
     private static Option<bool> CreateYesOption() => new("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };

@@ -49,6 +49,11 @@ internal sealed class Settings
     public static (string Text, string Source) Resolve(ParseResult parsed, Option<string[]> option, string variable, string defaultValue) =>
         For(parsed).Resolve(parsed.GetValue(option) is { Length: > 0 } values ? string.Join(',', values) : null, option.Name, variable, defaultValue);
 
+    /// <summary>Returns an option's effective value like the other overloads, but with a default that has its own source, such as a file.</summary>
+    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
+    public static (string Text, string Source) Resolve(ParseResult parsed, Option<string?> option, string variable, (string Text, string Source) fallback) =>
+        For(parsed).Resolve(parsed.GetValue(option), option.Name, variable, fallback.Text, fallback.Source);
+
     /// <summary>Returns whether a flag is set on the command line or in the configuration file.</summary>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static bool IsSet(ParseResult parsed, Option<bool> option) => GetFlag(parsed, option, unsetText: "false") ?? false;
@@ -70,7 +75,7 @@ internal sealed class Settings
     /// <summary>Returns an option's key in the configuration file.</summary>
     public static string GetSettingName(Option option) => option.Name.TrimStart('-');
 
-    private (string Text, string Source) Resolve(string? text, string option, string variable, string defaultValue)
+    private (string Text, string Source) Resolve(string? text, string option, string variable, string defaultValue, string defaultSource = DefaultSource)
     {
         variable = "HYPERSPACE_" + variable;
         var name = option.TrimStart('-');
@@ -78,7 +83,7 @@ internal sealed class Settings
             text is not null ? (text, option)
             : Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set ? (set, variable)
             : _file.GetString(name) is { } fileValue ? (fileValue, $"{_file.Path}: {name}")
-            : (defaultValue, DefaultSource);
+            : (defaultValue, defaultSource);
         _used.Add(new Setting(name, PasswordRedactor.Redact(value), source));
         return (value, source == DefaultSource ? option : source);
     }

@@ -46,9 +46,11 @@ internal sealed class StartOptions
         Description = "The multiaddr of a bootstrap peer, including /p2p/…. Can be repeated (default: none). [env: HYPERSPACE_BOOTSTRAP, comma-separated]",
     };
 
-    private readonly Option<string?> _network = new("--network")
+    private readonly Option<string?> _network = new(NetworkConsent.OptionName)
     {
-        Description = "Whether to join the public network: 'public', 'circles' or 'off' (default: off). [env: HYPERSPACE_NETWORK]",
+        Description =
+            "The network mode: 'public' to find and serve any peer, 'circles' to serve only your circles, or 'off' to use only the addresses that you "
+            + "supply. The mode is saved for later starts (default: public, or off for the data directory of an older version). [env: HYPERSPACE_NETWORK]",
     };
 
     private readonly Option<string[]> _publicBootstrap = new("--public-bootstrap")
@@ -153,6 +155,7 @@ internal sealed class StartOptions
     public StartOptions()
     {
         _profile.CompletionSources.Add("full", "light", "relay");
+        _network.CompletionSources.Add("public", "circles", "off");
         _share.CompletionSources.Add("none", "outlines", "public");
     }
 
@@ -215,7 +218,7 @@ internal sealed class StartOptions
             Remote = ParseEndpoint(Settings.Resolve(parsed, _akka, "AKKA_LISTEN", "")),
             Listen = ParseAddresses(Settings.Resolve(parsed, _listen, "LISTEN", DefaultListen)),
             Bootstrap = ParseAddresses(Settings.Resolve(parsed, _bootstrap, "BOOTSTRAP", "")),
-            Network = ParseNetwork(Settings.Resolve(parsed, _network, "NETWORK", "off")),
+            Network = NetworkConsent.Parse(Settings.Resolve(parsed, _network, "NETWORK", new NetworkConsent(data).ReadDefault())),
             PublicBootstrap = ParseAddresses(Settings.Resolve(parsed, _publicBootstrap, "PUBLIC_BOOTSTRAP", "")) is { Count: > 0 } nodes ? nodes : null,
             Profile = ParseProfile(Settings.Resolve(parsed, _profile, "PROFILE", "full")),
             Relays = ParseAddressesWithPeerIds(Settings.Resolve(parsed, _relay, "RELAY", "")),
@@ -242,6 +245,10 @@ internal sealed class StartOptions
         };
         return (options, ParsePort(Settings.Resolve(parsed, _apiPort, "API_PORT", $"{PeerOptions.DefaultApiPort}")));
     }
+
+    /// <summary>Returns whether the network mode comes from a setting or a saved choice instead of the default. Call <see cref="Read"/> first.</summary>
+    public bool IsNetworkSelected(ParseResult parsed) =>
+        Settings.For(parsed).Used.Any(setting => setting.Name == Settings.GetSettingName(_network) && setting.Source != Settings.DefaultSource);
 
     /// <summary>Reads the peer's log settings.</summary>
     /// <exception cref="CommandException">A value is invalid.</exception>
@@ -274,15 +281,6 @@ internal sealed class StartOptions
             "light" => PeerProfile.Light,
             "relay" => PeerProfile.Relay,
             _ => throw CommandException.Usage($"{setting.Source}: invalid profile '{setting.Text}'. Specify full, light or relay."),
-        };
-
-    private static NetworkMode ParseNetwork((string Text, string Source) setting) =>
-        setting.Text.ToLowerInvariant() switch
-        {
-            "public" => NetworkMode.Public,
-            "circles" => NetworkMode.Circles,
-            "off" => NetworkMode.Off,
-            _ => throw CommandException.Usage($"{setting.Source}: invalid value '{setting.Text}'. Specify public, circles or off."),
         };
 
     private static ShareMode ParseShare((string Text, string Source) setting) =>

@@ -17,6 +17,7 @@ public sealed class McpInstallTests : IDisposable
         await File.WriteAllTextAsync(file, Original);
         var result = await RunAsync(data, "install", "claude", "--budget", "25", "--no-hooks", "--yes");
         Assert.True(result.ExitCode == 0, result.Errors);
+        Assert.Matches(@"^This peer joins the public network\..*\n.*IP address.*\nTo stay out, ", result.Output);
         Assert.Contains("existing file", result.Output, StringComparison.Ordinal);
         var arguments = JsonNode.Parse(await File.ReadAllTextAsync(file))!["mcpServers"]!["hyperspace"]!["args"]!.AsArray();
         Assert.Equal(["mcp", "--data", data, "--budget", "25"], arguments.Skip(1).Select(a => a!.ToString()));
