@@ -60,6 +60,8 @@ export function Health() {
                     <code key={address}>{address}</code>
                   ))}
                 </dd>
+                <dt>Network mode</dt>
+                <dd>{i.network.loopbackOnly ? `${i.network.mode} (not joined: loopback only)` : i.network.mode}</dd>
                 <dt>Version</dt>
                 <dd>{i.agentVersion}</dd>
                 <dt>Profile</dt>

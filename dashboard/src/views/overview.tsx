@@ -9,6 +9,8 @@ import { listen, peer } from '../peer'
 const maxVisiblePeers = 25
 const maxVisibleEvents = 12
 
+const getPath = (peer: Neighbour) => (peer.path === 'lan' ? 'LAN' : peer.limited ? `${peer.path} (limited)` : peer.path)
+
 export function Overview() {
   const neighbours = useQuery(() => peer.node.neighbours(), 0, 5000)
   const [selected, select] = useState<string>()
@@ -20,7 +22,7 @@ export function Overview() {
         <Card title="Network" class="network" note={peers.length > 0 && <Legend />}>
           {neighbours.data?.length === 0 ? (
             <Empty title="No connected peers">
-              Run <code>hyperspace connect ADDRESS</code> to connect to a known peer. To discover peers on your local network, start each with <code>hyperspace start --mdns</code>.
+              Run <code>hyperspace status</code> to check the network mode, and <code>hyperspace doctor</code> to find the cause. To connect two machines, create a circle and paste its ticket.
             </Empty>
           ) : (
             <NetworkGraph peers={peers} selected={selected} select={select} />
@@ -104,7 +106,7 @@ function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
       <figcaption>
         {hovered ? (
           <>
-            <Peer id={hovered.peerId} /> {hovered.latencyMs === null ? 'latency unknown' : `latency ${duration(hovered.latencyMs)}`} · {getRating(hovered)}
+            <Peer id={hovered.peerId} /> {getPath(hovered)} · {hovered.latencyMs === null ? 'latency unknown' : `latency ${duration(hovered.latencyMs)}`} · {getRating(hovered)}
           </>
         ) : (
           'Peers closer to the center have lower latency. Moving dots are paid calls.'
@@ -173,7 +175,8 @@ function Peers({ peers, selected, select }: PeerSelectionProps) {
           <thead>
             <tr>
               <th>Peer</th>
-              <th class="number">Latency</th>
+              <th>Path</th>
+              <th class="number">Round trip</th>
               <th>Rating</th>
               <th class="number">Reputation</th>
               <th>Client</th>
@@ -186,6 +189,15 @@ function Peers({ peers, selected, select }: PeerSelectionProps) {
                   <button class="plain" aria-pressed={p.peerId === selected} onClick={() => select(p.peerId === selected ? undefined : p.peerId)}>
                     <Peer id={p.peerId} />
                   </button>
+                </td>
+                <td>
+                  {getPath(p)}
+                  {p.relay && (
+                    <span class="muted">
+                      {' via '}
+                      <Peer id={p.relay} />
+                    </span>
+                  )}
                 </td>
                 <td class="number">{p.latencyMs === null ? '–' : duration(p.latencyMs)}</td>
                 <td>{getRating(p)}</td>

@@ -15,6 +15,9 @@ const interval = 250
 const neighbours = Array.from({ length: Number(peers) }, (_, i) => ({
   peerId: '12D3KooW' + String(i * 7919).padStart(44, 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'),
   latencyMs: 1 + ((i * 37) % 400),
+  path: 'direct',
+  relay: null,
+  limited: false,
   reputation: ((i * 13) % 100) / 100,
   distrusted: i % 97 === 0,
   agentVersion: 'hyperspace/0.1.0',

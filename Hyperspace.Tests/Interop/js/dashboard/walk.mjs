@@ -73,6 +73,8 @@ try {
   await page.getByRole('link', { name: 'Overview' }).click()
   seen.activity = (await page.getByRole('listitem').filter({ hasText: 'shout called by' }).locator('.money').innerText()).replace(/\s+/g, ' ')
 
+  await page.getByRole('region', { name: 'Peers' }).getByRole('cell', { name: 'LAN', exact: true }).waitFor()
+
   // A web worker renders the graph, so the Content Security Policy must allow it. This peer is drawn at the center.
   await page.waitForFunction(() => {
     const canvas = document.querySelector('canvas')
