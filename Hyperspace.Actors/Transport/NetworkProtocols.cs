@@ -81,13 +81,27 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             Validators = validators.Records,
         };
         var table = new RoutingTableFile(options.DataDirectory, options.JoinsNetwork ? RoutingTableFile.NetworkFileName : RoutingTableFile.FileName);
+        var rpc = new RpcOptions
+        {
+            RootTraceMethods = TracedMethods,
+            BulkMethods = BulkMethods,
+            ExplainOpenFailure = options.JoinsNetwork ? ExplainFailedCall : null,
+        };
         return new NetworkProtocols(
             new PingService(network, time),
             pubSub,
             new KademliaService(network, kademlia, time, store: table, logger: loggers.CreateLogger<KademliaService>()),
-            new RpcService(network, new RpcOptions { RootTraceMethods = TracedMethods, BulkMethods = BulkMethods }, time, loggers.CreateLogger<RpcService>()),
+            new RpcService(network, rpc, time, loggers.CreateLogger<RpcService>()),
             new PeerReachability(connections, options, identity.Keys, directory, time, loggers)
         );
+
+        string ExplainFailedCall(PeerId peer, string error) =>
+            new ConnectivityAdvice(connections.Connectivity.Results, connections.ListenAddresses).ExplainFailedCall(
+                peer,
+                connections.GetPath(peer),
+                connections.Find(peer)?.Addresses ?? [],
+                error
+            );
     }
 
     public async ValueTask DisposeAsync()

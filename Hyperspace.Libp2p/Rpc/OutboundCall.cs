@@ -73,7 +73,11 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
-            throw TranslateException(e) is RpcException failed ? new RpcException(failed.Status, failed.Message, e) { IsUnsent = true } : TranslateException(e);
+            var failure = TranslateException(e);
+            var explain = stopping.IsCancellationRequested ? null : options.ExplainOpenFailure;
+            throw failure is RpcException failed
+                ? new RpcException(failed.Status, explain?.Invoke(peer, failed.Message) ?? failed.Message, e) { IsUnsent = true }
+                : failure;
         }
 
         var request = RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current);

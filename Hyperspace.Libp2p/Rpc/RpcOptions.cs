@@ -29,6 +29,12 @@ public sealed record RpcOptions
     /// <summary>The methods that transfer bulk data in the background. They are never called over a limited circuit.</summary>
     public IReadOnlySet<string> BulkMethods { get; init; } = new HashSet<string>();
 
+    /// <summary>
+    /// A function that receives the peer and the error message when a call's stream cannot be opened, and returns the message to report instead. Applications
+    /// use it to name the cause and the remedy.
+    /// </summary>
+    public Func<PeerId, string, string>? ExplainOpenFailure { get; init; }
+
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;
 }

@@ -7,15 +7,15 @@ namespace Hyperspace.Tests.Doctor;
 public sealed class DoctorCommandTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]
-    public async Task Isolated_peer_gets_a_warning_that_status_counts()
+    public async Task Loopback_peer_without_peers_is_healthy_and_status_explains_its_reach()
     {
         var cliResult = await Cli.RunAsync(null, "doctor", "--data", peer.DataDirectory);
         Assert.True(cliResult.ExitCode == 0, cliResult.Output + cliResult.Errors);
-        Assert.StartsWith("warning  bootstrap: This peer has no connections and no bootstrap address.", cliResult.Output, StringComparison.Ordinal);
-        Assert.Contains("healthy  parts, disk, permission, mcp", cliResult.Output, StringComparison.Ordinal);
+        Assert.StartsWith("healthy  parts, disk, permission, mcp", cliResult.Output, StringComparison.Ordinal);
 
         var status = await Cli.RunAsync(null, "status", "--data", peer.DataDirectory);
-        Assert.Contains("1 (run 'hyperspace doctor' for details)", status.Output, StringComparison.Ordinal);
+        Assert.Matches(@"network +off \(not joined: the peer listens only on loopback\)", status.Output);
+        Assert.Matches("reachable +only from this machine", status.Output);
     }
 
     [Fact]

@@ -92,7 +92,7 @@ public class DiscoveryTests
         null,
         true,
         "4 tools are known, but none matches the query. This peer is not connected to any other peer. "
-            + "Run 'hyperspace connect MULTIADDR', or use --mdns to find peers on the local network."
+            + "Run 'hyperspace status' to check the network mode, and 'hyperspace doctor' to find the cause."
     )]
     [InlineData("code-review", null, null, false, "4 tools are known, but none matches the query.")]
     [InlineData("tree", 0.8, null, true, "1 tool matches, below minReputation 0.8.")]

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Tools.Discovery;
 internal static class EmptyDiscoveryExplainer
 {
     private const string NoPeersHint =
-        "This peer is not connected to any other peer. Run 'hyperspace connect MULTIADDR', or use --mdns to find peers on the local network.";
+        "This peer is not connected to any other peer. Run 'hyperspace status' to check the network mode, and 'hyperspace doctor' to find the cause.";
 
     /// <summary>Returns the explanation for an empty discovery result.</summary>
     /// <param name="command">The discovery command.</param>

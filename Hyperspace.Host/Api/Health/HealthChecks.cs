@@ -60,6 +60,11 @@ internal static class HealthChecks
             checks.Add(CreateComponentCheck(name, key, options));
         }
 
+        if (options.JoinsNetwork)
+        {
+            checks.Add(CreateCheck("neighbors", (s, _) => Task.FromResult(CheckNeighbors(s.GetRequiredService<NetworkMonitor>().GetSnapshot()))));
+        }
+
         return services;
     }
 
@@ -104,6 +109,10 @@ internal static class HealthChecks
             return HealthCheckResult.Unhealthy("The journal is not writable: another program has locked it, or the disk is not responding.");
         }
     }
+
+    /// <summary>Reports a peer without neighbors as degraded, not as down, because a liveness probe would restart the peer and that cannot help.</summary>
+    internal static HealthCheckResult CheckNeighbors(NetworkSnapshot state) =>
+        ConnectivityFindings.DescribeIsolation(state) is { } reason ? HealthCheckResult.Degraded(reason) : HealthCheckResult.Healthy();
 
     private static HealthCheckResult CheckDisk(long freeBytes) =>
         freeBytes < DirectoryFindings.MinFreeBytes

@@ -2,7 +2,6 @@ using System.Globalization;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
 
@@ -99,45 +98,6 @@ internal static class NetworkFindings
                 yield return CheckBootstrap(address, failure, connected.Count == 0);
             }
         }
-
-        if (options.Bootstrap.Count == 0 && connected.Count == 0 && !options.UsesMdns)
-        {
-            yield return Findings.Warning(
-                "bootstrap",
-                "This peer has no connections and no bootstrap address.",
-                "Run 'hyperspace status' on another peer, and note the address shown under 'listen'. "
-                    + "Then, on this peer, run 'hyperspace connect' with that address. On a local network, you can instead start both peers with --mdns."
-            );
-        }
-    }
-
-    /// <summary>
-    /// Returns a diagnostic finding if other peers cannot dial this peer. Returns null if this peer is reachable or does not need to be reachable. Also returns
-    /// null if too few reachability tests have completed to decide.
-    /// </summary>
-    /// <param name="options">The peer's configuration.</param>
-    /// <param name="verdict">The reachability determined by other peers' probes.</param>
-    /// <param name="listening">The addresses that the peer advertises.</param>
-    public static Finding? CheckReachability(PeerOptions options, Reachability verdict, IReadOnlyList<Multiaddr> listening)
-    {
-        if (verdict != Reachability.Private || options.Profile == PeerProfile.Light || listening.Any(a => a.IsRelayed))
-        {
-            return null;
-        }
-
-        var port = listening.Select(a => a.GetValue("tcp")).FirstOrDefault(p => p is not null);
-        const string Problem = "Other peers cannot dial this peer because it is behind a NAT or firewall";
-        return options.Relays.Count == 0
-            ? Findings.Warning(
-                "reach",
-                $"{Problem}.",
-                $"Forward TCP port {port} on your router to this machine, or start the peer with --relay and the address of a relay."
-            )
-            : Findings.Broken(
-                "reach",
-                $"{Problem}. In addition, none of the configured relays has accepted a reservation.",
-                "Check that the --relay addresses are correct and that the peers at those addresses run with --profile relay."
-            );
     }
 
     private static string FormatDuration(TimeSpan time) =>

@@ -10,15 +10,27 @@ namespace Hyperspace.Host.Api.Health;
 /// <param name="neighbours">The view that contains only Hyperspace peers.</param>
 /// <param name="network">The switch, which also has connections to infrastructure nodes.</param>
 /// <param name="autoNat">The source of the reachability verdict.</param>
-internal sealed class NetworkMonitor(PeerOptions options, ISwitch neighbours, Libp2pSwitch network, AutoNatClient autoNat)
+/// <param name="time">The time provider.</param>
+internal sealed class NetworkMonitor(PeerOptions options, ISwitch neighbours, Libp2pSwitch network, AutoNatClient autoNat, TimeProvider time)
 {
+    private readonly long _startedAt = time.GetTimestamp();
+
     /// <summary>Returns the current state.</summary>
-    public NetworkSnapshot GetSnapshot() =>
-        new(options, GetNeighbours().Count(), autoNat.State.Verdict, network.ListenAddresses, network.Connectivity.Results);
+    public NetworkSnapshot GetSnapshot()
+    {
+        var paths = GetPaths();
+        return new NetworkSnapshot(
+            options,
+            paths.Count,
+            paths.Count(p => p.Path.Kind == PathKind.Relayed),
+            autoNat.State.Verdict,
+            network.ListenAddresses,
+            network.Connectivity.Results,
+            time.GetElapsedTime(_startedAt)
+        );
+    }
 
-    /// <summary>Returns the connected Hyperspace peers with the path that calls to each peer take.</summary>
+    /// <summary>Returns the connected Hyperspace peers, including those on limited circuits, with the path that calls to each peer take.</summary>
     public IReadOnlyList<(PeerId Peer, ConnectionPath Path)> GetPaths() =>
-        [.. from peer in GetNeighbours() let path = network.GetPath(peer) where path is not null select (peer, path)];
-
-    private IEnumerable<PeerId> GetNeighbours() => neighbours.ConnectedPeers.Union(neighbours.LimitedPeers);
+        [.. from peer in neighbours.ConnectedPeers.Union(neighbours.LimitedPeers) let path = network.GetPath(peer) where path is not null select (peer, path)];
 }

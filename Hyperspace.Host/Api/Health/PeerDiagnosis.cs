@@ -5,7 +5,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
-using Hyperspace.Libp2p.AutoNat;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Host.Api.Health;
@@ -15,7 +15,8 @@ internal sealed class PeerDiagnosis(
     PeerOptions options,
     PeerIdentity identity,
     Libp2pSwitch network,
-    AutoNatClient autoNat,
+    ISwitch neighbours,
+    NetworkMonitor monitor,
     PeerActors actors,
     PeerHealth health,
     FreeSpaceProvider freeSpace
@@ -25,7 +26,7 @@ internal sealed class PeerDiagnosis(
     private static readonly TimeSpan McpCheckTimeout = TimeSpan.FromSeconds(8);
 
     // These components have dedicated checks below, so their health results are skipped.
-    private static readonly string[] SeparatelyChecked = ["disk", "tools"];
+    private static readonly string[] SeparatelyChecked = ["disk", "tools", "neighbors"];
 
     /// <summary>Runs all checks and returns the problems found.</summary>
     public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
@@ -33,16 +34,16 @@ internal sealed class PeerDiagnosis(
         var parts = health.CheckAsync();
         var servers = CheckMcpServersAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options, identity.Wallet.Address, cancellationToken);
-        var (clocks, reach) = (network.GetClockSkews(), autoNat.State.Verdict);
+        var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
-        string[] alwaysChecked = ["parts", "disk", "permission", "bootstrap", "mcp"];
+        string[] alwaysChecked = ["parts", "disk", "permission", "mcp"];
         return Findings.ToDiagnosis(
             [
                 .. alwaysChecked,
                 // List a check as performed only if it had data to evaluate.
                 .. clocks.Count == 0 ? [] : (string[])["clock"],
-                .. reach == Reachability.Unknown ? [] : (string[])["reach"],
+                .. ConnectivityFindings.ListPassed(state).Union(options.Bootstrap.Count == 0 ? [] : ["bootstrap"]),
                 .. options.Chains.Count == 0 ? [] : (string[])["chain"],
             ],
             [
@@ -50,8 +51,8 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckWritable(options.DataDirectory),
                 .. failing.Select(component => ToFinding(component, isJournalDown)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
-                .. NetworkFindings.CheckBootstrap(options, identity.PeerId, network.ConnectedPeers, network.GetLastDialFailure),
-                NetworkFindings.CheckReachability(options, reach, network.ListenAddresses),
+                .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
+                .. ConnectivityFindings.Check(state),
                 .. await servers,
                 .. await chains,
             ]

@@ -75,7 +75,7 @@ internal sealed class StoppedPeerDiagnosis(
         {
             var (options, port) = settings();
             findings.AddRange([.. await CheckDatabaseAndPortsAsync(options, port, cancellationToken), .. await CheckNetworkAsync(options, cancellationToken)]);
-            if (options.Chains.Count > 0 && DirectoryFindings.CheckKeys(dataDirectory, stores) is null)
+            if (options.Chains.Count > 0 && IdentityStore.Exists(dataDirectory) && DirectoryFindings.CheckKeys(dataDirectory, stores) is null)
             {
                 _checked.Add("chain");
                 var wallet = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).Wallet.Address;
@@ -140,11 +140,10 @@ internal sealed class StoppedPeerDiagnosis(
 
         _checked.AddRange([.. network.GetClockSkews().Count == 0 ? [] : (string[])["clock"], .. options.Bootstrap.Count == 0 ? [] : (string[])["bootstrap"]]);
 
-        // Having no bootstrap peers is not reported here, because the peer may have saved addresses from earlier runs.
         return
         [
             NetworkFindings.CheckClockSkew([.. network.GetClockSkews().Values]),
-            .. options.Bootstrap.Count == 0 ? [] : NetworkFindings.CheckBootstrap(options, null, connected, network.GetLastDialFailure),
+            .. NetworkFindings.CheckBootstrap(options, null, connected, network.GetLastDialFailure),
         ];
     }
 

@@ -69,7 +69,7 @@ internal sealed class NodeMethods(
 
     private Dto.PeerInfo GetInfo()
     {
-        var counters = pubSub.Counters;
+        var (counters, state) = (pubSub.Counters, monitor.GetSnapshot());
         return new Dto.PeerInfo(
             identity.PeerId.ToString(),
             options.DisplayName,
@@ -80,14 +80,14 @@ internal sealed class NodeMethods(
             options.AgentVersion,
             ApiResults.FormatEnum(options.Profile),
             Math.Round((time.GetUtcNow() - _startedAt).TotalSeconds, 3),
-            network.ConnectedPeers.Union(network.LimitedPeers).Count(),
+            state.Peers,
             [.. pubSub.Topics.Order(StringComparer.Ordinal)],
             routing.RoutingTableSize,
             new Dto.GossipCounters(counters.Published, counters.Delivered, counters.Duplicates, counters.Rejected, counters.BytesIn, counters.BytesOut),
             Environment.WorkingSet,
             Environment.ProcessId,
             LongRunningWork.List(system),
-            ToStatus(monitor.GetSnapshot())
+            ToStatus(state)
         );
     }
 

@@ -42,9 +42,17 @@ internal static class ClientCommands
         ];
 
     private static Command Peers() =>
-        new Command("peers", "List connected peers.").WithApiCall(
+        new Command("peers", "List connected peers with their path and round-trip time.").WithApiCall(
             (_, client, ct) => client.CallAsync("node.peers", null, ct),
-            result => Print.Table(result, ["displayName", "relation", "peerId", "latencyMs", "agentVersion", "addresses"])
+            result =>
+            {
+                foreach (var peer in result!.AsArray())
+                {
+                    peer!["path"] = NetworkText.DescribePath(peer);
+                }
+
+                Print.Table(result, ["displayName", "relation", "peerId", "path", "latencyMs", "agentVersion"]);
+            }
         );
 
     private static Command Discover()

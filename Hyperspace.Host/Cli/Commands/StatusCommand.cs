@@ -13,12 +13,15 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace status</c> command.</summary>
 internal static class StatusCommand
 {
+    private const int MaxListedPeers = 10;
+
     public static Command Create() =>
         new Command("status", "Show the peer's identity and status.").WithApiCall(
             async (_, client, ct) =>
             {
                 var info = await client.CallAsync("node.info", null, ct);
                 info!["health"] = await client.CallAsync("node.health", null, ct);
+                info["peers"] = await client.CallAsync("node.peers", null, ct);
                 info["today"] = await GetTodayAsync(client, ct);
                 info["findings"] = JsonSerializer.SerializeToNode((await DoctorCommand.GetDiagnosisAsync(client, ct)).Findings, ApiJson.Options);
                 return info;
@@ -43,6 +46,16 @@ internal static class StatusCommand
     private static void PrintStatus(JsonNode? info)
     {
         var health = info!["health"]!;
+        var peers = info["peers"]!.AsArray();
+        info.AsObject().Remove("peers");
+
+        // A running peer of an older version does not report its network.
+        if (info["network"].Deserialize<NetworkStatus>(ApiJson.Options) is { } network)
+        {
+            info["network"] = NetworkText.DescribeMode(network);
+            info["reachable"] = NetworkText.DescribeReachability(network);
+        }
+
         info["health"] = health["status"]!.DeepClone();
         foreach (var (name, component) in health["parts"]!.AsObject().Where(component => component.Value!["reason"] is not null))
         {
@@ -74,6 +87,17 @@ internal static class StatusCommand
         if (findings > 0)
         {
             info["problems"] = $"{findings} (run 'hyperspace doctor' for details)";
+        }
+
+        foreach (var (index, peer) in peers.OrderBy(peer => (string?)peer!["relation"] != "member").Take(MaxListedPeers).Index())
+        {
+            var id = (string)peer!["peerId"]!;
+            info[$"peer {index + 1}"] = $"{PeerNames.FindOther(id) ?? id}: {NetworkText.DescribeConnection(peer)}";
+        }
+
+        if (peers.Count > MaxListedPeers)
+        {
+            info["more peers"] = $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)";
         }
 
         Print.Fields(info);

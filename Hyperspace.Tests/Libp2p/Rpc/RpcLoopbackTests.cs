@@ -56,6 +56,15 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Failure_to_open_the_stream_is_reported_with_the_explanation_of_the_application()
+    {
+        await using var alone = await TestSwitch.StartAsync();
+        await using var rpc = new RpcService(alone.Switch, new RpcOptions { ExplainOpenFailure = (peer, _) => $"{peer} is offline." });
+        var failure = await Assert.ThrowsAsync<RpcException>(() => rpc.CallUnaryAsync(Callee, "echo", default, Deadline));
+        Assert.Equal((RpcStatus.Unavailable, $"{Callee} is offline.", true), (failure.Status, failure.Message, failure.IsUnsent));
+    }
+
+    [Fact]
     public async Task Handler_receives_the_peer_id_of_the_caller() =>
         Assert.Equal(_caller.PeerId.Bytes.ToArray(), (await _client.CallUnaryAsync(Callee, "who", default, Deadline)).ToArray());
 

@@ -1,0 +1,109 @@
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Switch;
+
+namespace Hyperspace.Actors.Transport;
+
+/// <summary>Selects the connectivity step that explains a failure, and describes its remedy. This type does no I/O.</summary>
+/// <param name="steps">The latest result of each step.</param>
+/// <param name="addresses">The addresses that this peer announces.</param>
+public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, IReadOnlyList<Multiaddr> addresses)
+{
+    /// <summary>
+    /// The failed step that keeps this peer from finding others, or null. A DNS failure does not matter if another address reached the DHT. Without a
+    /// reservation, the rendezvous fails only because there is no address to publish.
+    /// </summary>
+    public ConnectivityResult? JoinFailure =>
+        !HasSucceeded(ConnectivityStep.Bootstrap) ? FindFailure(ConnectivityStep.Dns, ConnectivityStep.Bootstrap)
+        : FindFailure(ConnectivityStep.Reservation) is null ? FindFailure(ConnectivityStep.Rendezvous)
+        : null;
+
+    /// <summary>The first failed step of those that hole punching needs, or null. A missing external address is not recorded as a failure.</summary>
+    public ConnectivityResult? PunchFailure =>
+        HasSucceeded(ConnectivityStep.Bootstrap) && !HasSucceeded(ConnectivityStep.ExternalAddress)
+            ? new ConnectivityResult(ConnectivityStep.ExternalAddress, false, "no node on the internet has reported it")
+            : FindFailure(ConnectivityStep.NatType, ConnectivityStep.HolePunch);
+
+    /// <summary>Returns the name under which diagnostics report a step.</summary>
+    public static string GetName(ConnectivityStep step) =>
+        step switch
+        {
+            ConnectivityStep.Dns => "DNS",
+            ConnectivityStep.Bootstrap => "bootstrap",
+            ConnectivityStep.Rendezvous => "rendezvous",
+            ConnectivityStep.Mdns => "mDNS",
+            ConnectivityStep.ExternalAddress => "external address",
+            ConnectivityStep.NatType => "NAT type",
+            ConnectivityStep.PortMapping => "port mapping",
+            ConnectivityStep.Reservation => "reservation",
+            _ => "hole punch",
+        };
+
+    /// <summary>Returns a sentence that states a failed step's effect and cause.</summary>
+    public static string GetProblem(ConnectivityResult failure)
+    {
+        ArgumentNullException.ThrowIfNull(failure);
+        var effect = failure.Step switch
+        {
+            ConnectivityStep.Dns => "This peer cannot resolve the names of the public bootstrap nodes",
+            ConnectivityStep.Bootstrap => "This peer cannot reach the public network",
+            ConnectivityStep.Rendezvous => "This peer cannot announce itself in the public DHT",
+            ConnectivityStep.Mdns => "This peer cannot search the local network",
+            ConnectivityStep.ExternalAddress => "This peer does not know its external address, so it cannot replace relays with direct connections",
+            ConnectivityStep.NatType => "This peer's router does not allow hole punching, so connections to peers behind other routers stay relayed",
+            ConnectivityStep.PortMapping => "The router does not forward this peer's port",
+            ConnectivityStep.Reservation => "This peer has no relay reservation, so peers outside the local network cannot call it",
+            _ => "Hole punching failed, so the connection stays relayed",
+        };
+        return $"{effect} ({failure.Detail}).";
+    }
+
+    /// <summary>Returns whether a step's latest result is a success.</summary>
+    public bool HasSucceeded(ConnectivityStep step) => steps.Any(result => result.Step == step && result.Succeeded);
+
+    /// <summary>Returns the first failure among the specified steps, in step order, or null.</summary>
+    public ConnectivityResult? FindFailure(params ConnectivityStep[] among) => steps.FirstOrDefault(result => !result.Succeeded && among.Contains(result.Step));
+
+    /// <summary>Returns the remedy for a failed step.</summary>
+    public string GetRemedy(ConnectivityStep step)
+    {
+        var port = addresses.Where(address => !address.IsRelayed).Select(address => address.GetValue("tcp")).FirstOrDefault(value => value is not null);
+        var forward = $"Enable UPnP or NAT-PMP on the router, or forward TCP port {port} to this machine.";
+        return step switch
+        {
+            ConnectivityStep.Dns => "Check this machine's internet connection and DNS settings, or set HYPERSPACE_PUBLIC_BOOTSTRAP to nodes with IP addresses.",
+            ConnectivityStep.Bootstrap => "Check the internet connection, and set HTTPS_PROXY if this network requires a proxy. If the bootstrap nodes are "
+                + "down, join a circle with a ticket, or set HYPERSPACE_PUBLIC_BOOTSTRAP to other nodes.",
+            ConnectivityStep.Rendezvous => "The peer retries automatically. To connect now, join a circle with a ticket, or run 'hyperspace connect'.",
+            ConnectivityStep.Mdns => "Allow multicast on UDP port 5353 in this machine's firewall.",
+            ConnectivityStep.Reservation => $"{forward} Alternatively, start the peer with --relay and the address of a publicly reachable peer.",
+            _ => $"{forward} Alternatively, add a publicly reachable peer to your circle, which then relays without limits.",
+        };
+    }
+
+    /// <summary>Explains why a call could not be sent to a peer.</summary>
+    /// <param name="peer">The called peer.</param>
+    /// <param name="path">The path of the current connection to that peer, or null if there is none.</param>
+    /// <param name="known">That peer's known addresses.</param>
+    /// <param name="error">The transport's error. It is replaced if there is no connection, because it lists every address that was dialed.</param>
+    public string ExplainFailedCall(PeerId peer, ConnectionPath? path, IReadOnlyList<Multiaddr> known, string error)
+    {
+        if (path is not null)
+        {
+            return path.IsLimited && PunchFailure is { } punch ? $"{error} {Describe(punch)}" : error;
+        }
+
+        const string AskOwner = "Ask its owner to check that it is running and to run 'hyperspace doctor'.";
+        var cause =
+            JoinFailure is { } join && (join.Step != ConnectivityStep.Rendezvous || known.Count == 0) ? Describe(join)
+            : known.Count == 0 ? $"Failing step: rendezvous. No address of that peer is known. {AskOwner}"
+            : known.Any(address => address.IsRelayed) ? $"Failing step: reservation. That peer is offline, or its relays no longer reach it. {AskOwner}"
+            : known.All(IsPrivate) ? $"Failing step: reservation. That peer is offline, or it is behind a NAT and has no relay. {AskOwner}"
+            : $"Failing step: external address. That peer is offline, or a firewall blocks its public address. {AskOwner}";
+        return $"Cannot connect to {peer}. {cause}";
+    }
+
+    private static bool IsPrivate(Multiaddr address) => IpGroup.GetIpAddress(address) is { } ip && !PublicAddress.IsPublic(ip);
+
+    private string Describe(ConnectivityResult failure) => $"Failing step: {GetName(failure.Step)}. {GetProblem(failure)} {GetRemedy(failure.Step)}";
+}

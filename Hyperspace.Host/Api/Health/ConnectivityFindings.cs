@@ -1,0 +1,114 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Transport;
+using Hyperspace.Client.Api;
+using Hyperspace.Libp2p.AutoNat;
+using Hyperspace.Libp2p.Switch;
+
+namespace Hyperspace.Host.Api.Health;
+
+/// <summary>
+/// Turns the connectivity steps into findings. A failed step is reported only if it has an effect, and only if no earlier failure explains it. This type does
+/// no I/O.
+/// </summary>
+internal static class ConnectivityFindings
+{
+    /// <summary>The time after the start during which having no peers is only a warning.</summary>
+    public static readonly TimeSpan JoinGracePeriod = TimeSpan.FromSeconds(30);
+
+    /// <summary>Returns the names of the checks that passed.</summary>
+    public static IEnumerable<string> ListPassed(NetworkSnapshot state) =>
+        [
+            .. state.Options.JoinsNetwork && state.Peers > 0 ? (string[])["peers"] : [],
+            .. state.Steps.Where(step => step.Succeeded).Select(step => ConnectivityAdvice.GetName(step.Step)),
+        ];
+
+    /// <summary>Returns the problems that keep this peer from finding other peers or from being reached.</summary>
+    public static IEnumerable<Finding> Check(NetworkSnapshot state)
+    {
+        var advice = new ConnectivityAdvice(state.Steps, state.Addresses);
+        return ((Finding?[])[CheckJoin(state, advice), CheckPeers(state, advice), .. CheckReach(state, advice)]).OfType<Finding>();
+    }
+
+    /// <summary>Returns the reason that a peer that joins the network is not healthy, or null if it has a peer.</summary>
+    public static string? DescribeIsolation(NetworkSnapshot state) =>
+        !state.IsIsolated ? null
+        : new ConnectivityAdvice(state.Steps, state.Addresses).JoinFailure is { } failure
+            ? $"No peers are connected. Failing step: {ConnectivityAdvice.GetName(failure.Step)}. Run 'hyperspace doctor' for the remedy."
+        : state.Uptime < JoinGracePeriod ? "No peers are connected yet. The peer has just started and is still searching."
+        : "No peers are connected. Run 'hyperspace doctor' for the remedy.";
+
+    private static Finding? CheckJoin(NetworkSnapshot state, ConnectivityAdvice advice) =>
+        state.Options.JoinsNetwork && advice.JoinFailure is { } failure
+            ? Create(failure, advice, isBroken: state.IsIsolated && (failure.Step != ConnectivityStep.Rendezvous || state.Uptime >= JoinGracePeriod))
+            : null;
+
+    private static Finding? CheckPeers(NetworkSnapshot state, ConnectivityAdvice advice)
+    {
+        if (!state.IsIsolated || advice.JoinFailure is not null)
+        {
+            return null;
+        }
+
+        if (state.Uptime < JoinGracePeriod)
+        {
+            return Findings.Warning("peers", "No peers are connected yet. The peer has just started and is still searching.", "Try again in a few seconds.");
+        }
+
+        return state.Options.Network == NetworkMode.Circles
+            ? Findings.Broken(
+                "peers",
+                "No member of your circles is connected, and the network mode 'circles' excludes all other peers.",
+                "Check that another member's peer is running, or join a circle with 'hyperspace circle join TICKET'."
+            )
+            : Findings.Broken(
+                "peers",
+                "No other Hyperspace peer was found. The peer keeps searching.",
+                "Start a peer on a second machine. To connect the two, run 'hyperspace circle invite' on one and 'hyperspace circle join' on the other."
+            );
+    }
+
+    private static IEnumerable<Finding> CheckReach(NetworkSnapshot state, ConnectivityAdvice advice)
+    {
+        var options = state.Options;
+        var isOffline = advice.JoinFailure is { Step: not ConnectivityStep.Rendezvous };
+        if (state.IsIsolated && advice.FindFailure(ConnectivityStep.Mdns) is { } mdns)
+        {
+            yield return Create(mdns, advice, isBroken: false);
+        }
+
+        var isMapped = advice.HasSucceeded(ConnectivityStep.PortMapping) && state.Reachability != Reachability.Private;
+        if (state.Reachability == Reachability.Public || isMapped || (isOffline && options.Relays.Count == 0))
+        {
+            yield break;
+        }
+
+        // A light peer offers nothing, so nobody needs to call it.
+        var reservation = advice.FindFailure(ConnectivityStep.Reservation);
+        if (options.Profile != PeerProfile.Light && state.Relays.Count == 0 && (reservation is not null || state.Reachability == Reachability.Private))
+        {
+            reservation ??= new ConnectivityResult(ConnectivityStep.Reservation, false, "a NAT or firewall blocks inbound connections");
+            yield return options.Relays.Count == 0
+                ? Create(reservation, advice, isBroken: false)
+                : Create(reservation, advice, isBroken: true) with
+                {
+                    Remedy = "Check that the --relay addresses are correct and that the peers at those addresses are running and relay for others.",
+                };
+        }
+
+        // The NAT type affects every future connection. The other two steps matter only while a connection is relayed.
+        var punch =
+            state.RelayedPeers > 0 ? advice.PunchFailure
+            : options.JoinsNetwork ? advice.FindFailure(ConnectivityStep.NatType)
+            : null;
+        if (punch is not null)
+        {
+            yield return Create(punch, advice, isBroken: false);
+        }
+    }
+
+    private static Finding Create(ConnectivityResult failure, ConnectivityAdvice advice, bool isBroken)
+    {
+        var (name, problem, remedy) = (ConnectivityAdvice.GetName(failure.Step), ConnectivityAdvice.GetProblem(failure), advice.GetRemedy(failure.Step));
+        return isBroken ? Findings.Broken(name, problem, remedy) : Findings.Warning(name, problem, remedy);
+    }
+}

@@ -1,0 +1,41 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Cli.Common;
+
+/// <summary>Describes the network mode, reachability and paths for <c>status</c> and <c>peers</c>.</summary>
+internal static class NetworkText
+{
+    /// <summary>Describes the network mode.</summary>
+    public static string DescribeMode(NetworkStatus network) =>
+        network switch
+        {
+            { LoopbackOnly: true } => $"{network.Mode} (not joined: the peer listens only on loopback)",
+            { Mode: "off" } => "off (uses only the addresses that you supply; to join, run 'hyperspace network public' and restart the peer)",
+            { Mode: "circles" } => "circles (serves only the members of your circles)",
+            _ => network.Mode,
+        };
+
+    /// <summary>Describes how other peers reach this peer.</summary>
+    public static string DescribeReachability(NetworkStatus network) =>
+        network switch
+        {
+            { Reachability: "public" } => "directly",
+            { Relays.Count: > 0 and var count } => $"through {count} {(count == 1 ? "relay" : "relays")}"
+                + (network.Steps.Any(step => step is { Step: "natType", Ok: true }) ? ", then directly by hole punching" : ""),
+            { LoopbackOnly: true } => "only from this machine",
+            { Reachability: "private" } => "only from the local network (behind a NAT or firewall, without a relay)",
+            _ => "not tested yet",
+        };
+
+    /// <summary>Describes the path of an item of <c>node.peers</c>.</summary>
+    public static string DescribePath(JsonNode peer) =>
+        (string?)peer["relay"] is { } relay
+            ? $"relayed{((bool?)peer["limited"] == true ? " (limited)" : "")} via {PeerNames.FindOther(relay) ?? $"…{relay[^6..]}"}"
+            : (string?)peer["path"] ?? "unknown path";
+
+    /// <summary>Describes the path and round-trip time of an item of <c>node.peers</c>.</summary>
+    public static string DescribeConnection(JsonNode peer) =>
+        $"{DescribePath(peer)}, {((double?)peer["latencyMs"] is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.#} ms") : "no response")}";
+}
