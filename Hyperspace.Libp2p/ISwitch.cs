@@ -81,6 +81,9 @@ public interface ISwitch
     void Unhandle(string protocol);
 
     /// <summary>Dials an address (with or without <c>/p2p/…</c>) and returns the remote peer's id. Reuses an existing connection to that peer.</summary>
+    /// <remarks>
+    /// The address is dialed as given. Pass an address from a remote peer to <see cref="AddAddresses(PeerId, IEnumerable{Multiaddr})"/> first.
+    /// </remarks>
     /// <exception cref="IOException">The connection failed, or the remote peer's id does not match the address.</exception>
     Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default);
 
@@ -117,8 +120,31 @@ public interface ISwitch
     /// <summary>Closes all connections to a peer.</summary>
     Task DisconnectAsync(PeerId peer);
 
-    /// <summary>Stores a peer's addresses for later dials. The number of addresses per peer is bounded.</summary>
+    /// <summary>
+    /// Stores addresses that may have come from anywhere in the network, such as those in a gossiped record, for later dials. Their source counts as being at
+    /// the distance <see cref="NetworkScope"/>.
+    /// </summary>
     void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses);
+
+    /// <summary>Stores the addresses that are usable at the distance of their source. The number of addresses per peer is bounded.</summary>
+    /// <param name="peer">The peer that the addresses belong to.</param>
+    /// <param name="addresses">The addresses.</param>
+    /// <param name="source">The distance of the peer that sent the addresses, or <see cref="AddressScope.Loopback"/> if the user supplied them.</param>
+    void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses, AddressScope source) => AddAddresses(peer, addresses);
+
+    /// <summary>
+    /// The distance that a forwarded record may travel: that of the farthest direct connection so far, or public if a connected peer has a public address.
+    /// Before the first connection, it is public unless this peer listens only on loopback.
+    /// </summary>
+    AddressScope NetworkScope => AddressScope.Loopback;
+
+    /// <summary>
+    /// Returns the distance of the nearest connection to a peer. A peer that is relayed or not connected is <see cref="AddressScope.Public"/>.
+    /// </summary>
+    AddressScope GetDistance(PeerId peer) => AddressScope.Loopback;
+
+    /// <summary>Returns whether an address may be exchanged with a peer at a distance: its transport is supported, and its scope covers the distance.</summary>
+    bool IsUsable(Multiaddr address, AddressScope distance) => true;
 
     /// <summary>
     /// Returns whether at least one open connection to <paramref name="peer"/> is outbound, meaning that the local peer dialed it. GossipSub uses this to keep

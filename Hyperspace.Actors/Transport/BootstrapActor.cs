@@ -132,7 +132,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         }
 
         _hasNeighbors = true;
-        _knownPeers = _knownPeers.RecordConnected([new PeerAddresses(peer.Peer, peer.Addresses)]);
+        _knownPeers = _knownPeers.RecordConnected([SelectAddresses(peer)]);
 
         // Saves early, so that a peer that is killed soon after it joined can rejoin.
         if (_options.JoinsNetwork && !Timers.IsTimerActive(nameof(OnConnected)))
@@ -143,8 +143,15 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     private void SaveConnectedPeers()
     {
-        _knownPeers = _knownPeers.RecordConnected(GetNeighbors().Select(peer => new PeerAddresses(peer.Peer, peer.Addresses)));
+        _knownPeers = _knownPeers.RecordConnected(GetNeighbors().Select(SelectAddresses));
         _file.Write(_knownPeers);
+    }
+
+    // Saved IP addresses are trusted after a restart, so a private address is saved only for a peer that is near.
+    private PeerAddresses SelectAddresses(PeerRecord peer)
+    {
+        var distance = _network.GetDistance(peer.Peer);
+        return new PeerAddresses(peer.Peer, [.. peer.Addresses.Where(address => address.IsRelayed || address.GetScope() >= distance)]);
     }
 
     private void DialMissing()
@@ -168,6 +175,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
         async Task<bool> DialSavedPeerAsync(PeerAddresses peer)
         {
+            _network.AddAddresses(peer.Peer, peer.Addresses.Where(address => address.GetScope() != AddressScope.Public), AddressScope.Loopback);
             var isConnected = await TryDialAsync(token => _network.ConnectAsync(peer, token)).ConfigureAwait(false) is null;
             if (!isConnected)
             {

@@ -98,6 +98,14 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
 
     public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) => network.AddAddresses(peer, addresses);
 
+    public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses, AddressScope source) => network.AddAddresses(peer, addresses, source);
+
+    public AddressScope NetworkScope => network.NetworkScope;
+
+    public AddressScope GetDistance(PeerId peer) => network.GetDistance(peer);
+
+    public bool IsUsable(Multiaddr address, AddressScope distance) => network.IsUsable(address, distance);
+
     public bool HasDialed(PeerId peer) => network.HasDialed(peer);
 
     public IReadOnlyList<IPAddress> GetRemoteIps(PeerId peer) => network.GetRemoteIps(peer);

@@ -44,6 +44,7 @@ public static class TransportExtensions
                     IsBlocked = CreateBlockCheck(s),
                     IsLogged = NeighborSwitch.RunsHyperspace,
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
+                    JoinsPublicNetwork = s.GetRequiredService<PeerOptions>().JoinsNetwork,
                     AgentVersion = s.GetRequiredService<PeerOptions>().AgentVersion,
                     OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId },
                     NeighborProtocol = RpcService.ProtocolId,

@@ -107,6 +107,9 @@ public sealed partial class GossipSubService
         }
     }
 
+    // The record of a nearby peer lists its private addresses, which must not reach distant peers.
+    private byte[]? GetForwardableRecord(PeerId peer) => _network.GetDistance(peer) >= _network.NetworkScope ? _network.Find(peer)?.SignedRecord : null;
+
     private async Task<bool> DialAsync(Multiaddr address, CancellationToken cancellationToken)
     {
         try

@@ -13,7 +13,7 @@ namespace Hyperspace.Libp2p.Identify;
 /// <param name="keys">This peer's key pair.</param>
 /// <param name="agentVersion">The name and version of this peer's software.</param>
 /// <param name="time">The time provider that seeds the signed peer record's sequence number.</param>
-/// <param name="listenAddresses">Returns this peer's current listen addresses.</param>
+/// <param name="listenAddresses">Returns the listen addresses to send over a connection.</param>
 /// <param name="protocols">Returns the protocols that this peer currently supports.</param>
 /// <param name="onIdentified">Called with each Identify message received on a connection.</param>
 /// <param name="logger">The logger.</param>
@@ -21,7 +21,7 @@ internal sealed class IdentifyService(
     KeyPair keys,
     string agentVersion,
     TimeProvider time,
-    Func<IReadOnlyList<Multiaddr>> listenAddresses,
+    Func<PeerConnection, IReadOnlyList<Multiaddr>> listenAddresses,
     Func<IReadOnlyList<string>> protocols,
     Action<PeerConnection, IdentifyMessage> onIdentified,
     ILogger logger
@@ -88,7 +88,7 @@ internal sealed class IdentifyService(
         {
             // The sequence number is based on the clock, so it also increases across restarts.
             _sequence = Math.Max((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), _sequence + 1);
-            message = new IdentifyMessage(listenAddresses(), protocols(), connection.RemoteAddress, agentVersion, _sequence);
+            message = new IdentifyMessage(listenAddresses(connection), protocols(), connection.RemoteAddress, agentVersion, _sequence);
         }
 
         return message.Encode(keys);

@@ -84,8 +84,11 @@ public static class KademliaLimits
     /// <summary>The maximum number of keys stored for one provider. The value is one quarter of the total that can be stored for all providers.</summary>
     public const int MaxKeysPerProvider = 1024;
 
-    /// <summary>The maximum number of addresses read per peer in a message. Further addresses are ignored.</summary>
+    /// <summary>The maximum number of usable addresses read per peer in a message. Further addresses are ignored.</summary>
     public const int MaxAddressesPerPeer = 8;
+
+    /// <summary>The maximum number of addresses examined per peer in a message, including those with an unsupported transport or a private scope.</summary>
+    public const int MaxParsedAddressesPerPeer = 64;
 
     /// <summary>The maximum number of open request streams per peer. Each stream can be reused for many requests.</summary>
     public const int MaxInboundStreamsPerPeer = 32;

@@ -221,9 +221,12 @@ internal sealed class KademliaMaintenance(
 
     private async Task<int> ProvideAsync(byte[] multihash, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken)
     {
-        var message = KademliaMessages.AddProvider(multihash, new PeerAddresses(node.Self, node.GetAddresses(node.Self)));
-        var accepted = await Task.WhenAll(peers.Select(p => node.SendAsync(p, message, cancellationToken))).ConfigureAwait(false);
+        var addresses = node.GetAddresses(node.Self);
+        var accepted = await Task.WhenAll(peers.Select(p => node.SendAsync(p, CreateMessage(p), cancellationToken))).ConfigureAwait(false);
         return accepted.Count(t => t);
+
+        Wire.Message CreateMessage(PeerId to) =>
+            KademliaMessages.AddProvider(multihash, new PeerAddresses(node.Self, [.. addresses.Where(node.GetFilter(to))]));
     }
 
     // Use the currently stored value, because the record may have been superseded since it was put.

@@ -53,9 +53,9 @@ internal static class KademliaMessages
 
     /// <summary>
     /// Parses at most <paramref name="maxPeers"/> distinct peers from a message. Skips invalid ids, invalid addresses and addresses that belong to another
-    /// peer.
+    /// peer. The addresses that <paramref name="accept"/> rejects do not count toward <paramref name="maxAddresses"/>.
     /// </summary>
-    public static IReadOnlyList<PeerAddresses> FromWire(RepeatedField<Peer> peers, int maxPeers, int maxAddresses)
+    public static IReadOnlyList<PeerAddresses> FromWire(RepeatedField<Peer> peers, int maxPeers, int maxAddresses, Func<Multiaddr, bool>? accept = null)
     {
         var read = new List<PeerAddresses>();
         var seen = new HashSet<PeerId>();
@@ -63,7 +63,8 @@ internal static class KademliaMessages
         {
             if (ReadPeerId(peer.Id.Span) is { } id && seen.Add(id))
             {
-                read.Add(new PeerAddresses(id, [.. peer.Addrs.Take(maxAddresses).Select(a => ReadAddress(a.Span, id)).OfType<Multiaddr>()]));
+                var addresses = peer.Addrs.Take(KademliaLimits.MaxParsedAddressesPerPeer).Select(a => ReadAddress(a.Span, id)).OfType<Multiaddr>();
+                read.Add(new PeerAddresses(id, [.. addresses.Where(a => accept?.Invoke(a) != false).Take(maxAddresses)]));
             }
         }
 
@@ -107,8 +108,8 @@ internal static class KademliaMessages
     {
         try
         {
-            var address = Multiaddr.FromBytes(bytes);
-            return address.PeerId is null ? address
+            var address = Multiaddr.FromBytesIfSupported(bytes, out _);
+            return address?.PeerId is null ? address
                 : address.PeerId == owner ? address.WithoutPeer()
                 : null;
         }

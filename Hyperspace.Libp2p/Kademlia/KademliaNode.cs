@@ -29,7 +29,7 @@ internal sealed class KademliaNode : IAsyncDisposable
     {
         (_switch, _options, _time, _logger) = (@switch, options, time, logger);
         _messenger = new KademliaMessenger(@switch, options, time);
-        _server = new KademliaServer(@switch.LocalPeer, options, GetAddresses);
+        _server = new KademliaServer(@switch.LocalPeer, options, GetAddresses, GetFilter);
         _queries = new SemaphoreSlim(options.MaxConcurrentQueries);
         _limits = new QueryLimits
         {
@@ -49,9 +49,16 @@ internal sealed class KademliaNode : IAsyncDisposable
     public IReadOnlyList<Multiaddr> GetAddresses(PeerId peer) =>
         KademliaMessages.Prioritize(peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [], _options.MaxAddressesPerPeer);
 
+    /// <summary>Returns the predicate for the addresses that may be exchanged with a peer.</summary>
+    public Func<Multiaddr, bool> GetFilter(PeerId peer)
+    {
+        var distance = _switch.GetDistance(peer);
+        return address => _switch.IsUsable(address, distance);
+    }
+
     /// <summary>
     /// Runs a function on the server state while holding the lock. The function must return quickly. The only external code that it may call is a record
-    /// validator or <see cref="ISwitch.Find"/>.
+    /// validator or one of the switch's lookups, such as <see cref="ISwitch.Find"/>.
     /// </summary>
     public T WithLock<T>(Func<KademliaServer, T> action)
     {
@@ -166,7 +173,7 @@ internal sealed class KademliaNode : IAsyncDisposable
                 return null;
             }
 
-            var closer = ReadAndStorePeers(reply.CloserPeers, _options.K);
+            var closer = ReadAndStorePeers(peer, reply.CloserPeers, _options.K);
             if (closer.Count > 0)
             {
                 WithLock(s => s.Table = s.Table.MarkUseful(peer, _time.GetUtcNow()));
@@ -231,15 +238,16 @@ internal sealed class KademliaNode : IAsyncDisposable
     public async Task<bool> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
         RecordResult(peer, await _messenger.SendAsync(peer, message, cancellationToken).ConfigureAwait(false)) is not null;
 
-    /// <summary>Parses the peers in a message and stores their addresses for dialing.</summary>
-    public IReadOnlyList<PeerAddresses> ReadAndStorePeers(RepeatedField<Message.Types.Peer> peers, int max)
+    /// <summary>Parses the peers in a message and stores their usable addresses for dialing.</summary>
+    public IReadOnlyList<PeerAddresses> ReadAndStorePeers(PeerId sender, RepeatedField<Message.Types.Peer> peers, int max)
     {
-        var read = KademliaMessages.FromWire(peers, max, _options.MaxAddressesPerPeer);
+        var distance = _switch.GetDistance(sender);
+        var read = KademliaMessages.FromWire(peers, max, _options.MaxAddressesPerPeer, a => _switch.IsUsable(a, distance));
         foreach (var peer in read)
         {
             if (peer.Peer != Self && peer.Addresses.Count > 0)
             {
-                _switch.AddAddresses(peer.Peer, peer.Addresses);
+                _switch.AddAddresses(peer.Peer, peer.Addresses, distance);
             }
         }
 

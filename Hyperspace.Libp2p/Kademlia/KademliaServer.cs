@@ -24,7 +24,13 @@ internal readonly record struct ServerReply(Message? Reply, string? Refusal)
 /// <param name="self">This peer's id.</param>
 /// <param name="options">The limits and validators.</param>
 /// <param name="getAddresses">Returns the known addresses of a peer, which may be this peer.</param>
-internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<PeerId, IReadOnlyList<Multiaddr>> getAddresses)
+/// <param name="getFilter">Returns the predicate for the addresses that may be exchanged with a peer. If null, all addresses are exchanged.</param>
+internal sealed class KademliaServer(
+    PeerId self,
+    KademliaOptions options,
+    Func<PeerId, IReadOnlyList<Multiaddr>> getAddresses,
+    Func<PeerId, Func<Multiaddr, bool>>? getFilter = null
+)
 {
     private readonly HashSet<DhtKey> _provided = [];
     private readonly KeyedRateLimiter<PeerId> _requestLimiter = new(options.RequestsPerMinutePerPeer, KademliaLimits.MaxRateLimitedPeers);
@@ -183,7 +189,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         var key = message.Key.Span;
         if (key.SequenceEqual(self.Bytes.Span))
         {
-            reply.CloserPeers.Add(KademliaMessages.ToWire(new PeerAddresses(self, TruncateAddresses(getAddresses(self)))));
+            reply.CloserPeers.Add(KademliaMessages.ToWire(new PeerAddresses(self, SelectAddresses(getAddresses(self), GetFilter(from)))));
         }
 
         AddCloserPeers(reply, from, ParseTargetPeer(key));
@@ -214,7 +220,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
                 break;
             }
 
-            reply.ProviderPeers.Add(KademliaMessages.ToWire(provider with { Addresses = TruncateAddresses(provider.Addresses) }));
+            reply.ProviderPeers.Add(KademliaMessages.ToWire(provider with { Addresses = SelectAddresses(provider.Addresses, GetFilter(from)) }));
         }
 
         AddCloserPeers(reply, from, null);
@@ -229,7 +235,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         }
 
         // A peer can only announce itself as a provider, and it must include an address to be reachable.
-        foreach (var provider in KademliaMessages.FromWire(message.ProviderPeers, options.K, options.MaxAddressesPerPeer))
+        foreach (var provider in KademliaMessages.FromWire(message.ProviderPeers, options.K, options.MaxAddressesPerPeer, GetFilter(from)))
         {
             if (provider.Peer == from && provider.Addresses.Count > 0)
             {
@@ -288,14 +294,17 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
 
     private void AddCloserPeers(Message reply, PeerId from, PeerId? target)
     {
+        var filter = GetFilter(from);
         var closest = GetCloserPeers(DhtKey.From(reply.Key.Span), from);
         var known = (target is null || target == from || target == self ? closest : closest.Prepend(target).Distinct())
-            .Select(p => new PeerAddresses(p, TruncateAddresses(getAddresses(p))))
+            .Select(p => new PeerAddresses(p, SelectAddresses(getAddresses(p), filter)))
             .Where(p => p.Addresses.Count > 0)
             .Take(options.K);
         reply.CloserPeers.AddRange(known.Select(KademliaMessages.ToWire));
     }
 
-    private IReadOnlyList<Multiaddr> TruncateAddresses(IReadOnlyList<Multiaddr> addresses) =>
-        addresses.Count <= options.MaxAddressesPerPeer ? addresses : [.. addresses.Take(options.MaxAddressesPerPeer)];
+    private Func<Multiaddr, bool> GetFilter(PeerId peer) => getFilter?.Invoke(peer) ?? (static _ => true);
+
+    private IReadOnlyList<Multiaddr> SelectAddresses(IReadOnlyList<Multiaddr> addresses, Func<Multiaddr, bool> filter) =>
+        [.. addresses.Where(filter).Take(options.MaxAddressesPerPeer)];
 }

@@ -133,7 +133,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 
             void Collect(LookupReply reply, KademliaLookup lookup)
             {
-                foreach (var provider in _node.ReadAndStorePeers(reply.Message.ProviderPeers, _options.MaxProvidersPerKey))
+                foreach (var provider in _node.ReadAndStorePeers(reply.Peer, reply.Message.ProviderPeers, _options.MaxProvidersPerKey))
                 {
                     if (seen.Count < limit && provider.Peer != _node.Self && seen.Add(provider.Peer))
                     {

@@ -128,8 +128,15 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
 
     /// <summary>Parses a multiaddr from its binary form.</summary>
     /// <exception cref="FormatException">The bytes are malformed, exceed <see cref="MaxLength"/>, or contain an unsupported protocol.</exception>
-    public static Multiaddr FromBytes(ReadOnlySpan<byte> bytes)
+    public static Multiaddr FromBytes(ReadOnlySpan<byte> bytes) =>
+        FromBytesIfSupported(bytes, out var code) ?? throw new FormatException($"Unsupported multiaddr protocol code {code}.");
+
+    /// <summary>
+    /// Parses like <see cref="FromBytes"/>, but returns null for an unsupported protocol, which about half of the addresses in the IPFS DHT have.
+    /// </summary>
+    internal static Multiaddr? FromBytesIfSupported(ReadOnlySpan<byte> bytes, out ulong code)
     {
+        code = 0;
         if (bytes.Length is 0 or > MaxLength)
         {
             throw new FormatException($"Invalid multiaddr length {bytes.Length}: expected 1 to {MaxLength} bytes.");
@@ -139,9 +146,13 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         var rest = bytes;
         while (rest.Length > 0)
         {
-            var code = Varint.Read(rest, out var used);
+            code = Varint.Read(rest, out var used);
             rest = rest[used..];
-            var (name, _, shape) = ByCode(code);
+            if (ByCode(code) is not var (name, _, shape))
+            {
+                return null;
+            }
+
             var size = shape switch
             {
                 Shape.None => 0,
@@ -271,7 +282,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             _ => throw new FormatException($"Unsupported multiaddr protocol '{name}'."),
         };
 
-    private static (string Name, ulong Code, Shape Shape) ByCode(ulong code) =>
+    private static (string Name, ulong Code, Shape Shape)? ByCode(ulong code) =>
         code switch
         {
             4 => ByName("ip4"),
@@ -288,6 +299,6 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             461 => ByName("quic-v1"),
             477 => ByName("ws"),
             478 => ByName("wss"),
-            _ => throw new FormatException($"Unsupported multiaddr protocol code {code}."),
+            _ => null,
         };
 }

@@ -90,7 +90,9 @@ internal sealed class CircuitTransport : ITransport
         using var timeout = new TimedCancellation(RequestTimeout, _time, cancellationToken);
         try
         {
-            return await RelayClient.ReserveAsync(relay, _switch.LocalPeer, _time, timeout.Token).ConfigureAwait(false);
+            var reservation = await RelayClient.ReserveAsync(relay, _switch.LocalPeer, _time, timeout.Token).ConfigureAwait(false);
+            var distance = _switch.GetDistance(relay.RemotePeer);
+            return reservation with { Addresses = [.. reservation.Addresses.Where(a => _switch.IsUsable(a, distance))] };
         }
         catch (OperationCanceledException) when (timeout.TimedOut)
         {
@@ -122,7 +124,7 @@ internal sealed class CircuitTransport : ITransport
 
             try
             {
-                await _switch.DialAsync(address.WithPeer(circuit.Relay), cancellationToken).ConfigureAwait(false);
+                await _switch.DialLearnedAsync(address.WithPeer(circuit.Relay), cancellationToken).ConfigureAwait(false);
                 if (_switch.FindDirectConnection(circuit.Relay) is { } dialed)
                 {
                     return dialed;

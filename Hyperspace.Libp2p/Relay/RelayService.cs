@@ -166,7 +166,8 @@ public sealed class RelayService
         };
         response.Reservation.Addrs.AddRange(
             _switch
-                .ListenAddresses.Where(a => !a.IsRelayed)
+                .ListenAddresses.VisibleFrom(_switch.GetDistance(peer))
+                .Where(a => !a.IsRelayed)
                 .OrderByDescending(RelayAddresses.IsGlobal)
                 .Take(MaxReservationAddresses)
                 .Select(a => ByteString.CopyFrom(a.WithPeer(_switch.LocalPeer).Bytes.Span))

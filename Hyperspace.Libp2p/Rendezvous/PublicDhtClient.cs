@@ -140,7 +140,9 @@ internal sealed class PublicDhtClient : IAsyncDisposable
 
             var providers = reply.ProviderPeers.Where(provider => provider.Addrs.Count > 0 && ids?.Contains(provider.Id) != false).ToList();
             RepeatedField<Message.Types.Peer> sample = [.. Sample(providers, ids?.Count ?? RendezvousLimits.MaxSampledProviders)];
-            onFound([.. _node.ReadAndStorePeers(sample, sample.Count).Where(provider => provider.Peer != _switch.LocalPeer && provider.Addresses.Count > 0)]);
+            onFound([
+                .. _node.ReadAndStorePeers(server, sample, sample.Count).Where(provider => provider.Peer != _switch.LocalPeer && provider.Addresses.Count > 0),
+            ]);
             return providers.Count;
         }
     }

@@ -68,7 +68,7 @@ internal sealed class Dialer(
     /// <exception cref="IOException">No dial to the peer succeeded.</exception>
     public async Task<UpgradedConnection> DialAnyAsync(PeerId peer, IEnumerable<Multiaddr> addresses)
     {
-        var known = DialOrder.Sort(addresses.Where(a => transportFor(a) is not null)).ToArray();
+        var known = DialOrder.Sort(addresses.Where(a => transportFor(a) is not null), options.Proxy).ToArray();
         var ready = known.Where(a => Backoff.GetRemainingDelay(peer, a) == TimeSpan.Zero).Take(options.MaxAddressesPerDial).ToArray();
         if (ready.Length == 0)
         {
@@ -103,7 +103,7 @@ internal sealed class Dialer(
         StaggeredRace.RunAsync(
             [
                 .. DialOrder
-                    .Sort(addresses)
+                    .Sort(addresses, options.Proxy)
                     .Take(options.MaxAddressesPerDial)
                     .Select(a => (Func<CancellationToken, Task<UpgradedConnection>>)(token => DialAsync(a.WithoutPeer(), a.PeerId, token))),
             ],

@@ -9,9 +9,16 @@ public sealed partial class Libp2pSwitch
     private readonly Dictionary<string, Task<PeerConnection>> _dials = [];
 
     /// <inheritdoc/>
-    public async Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default)
+    public Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(address);
+        TrustIfSupplied(address.WithoutPeer(), address.PeerId);
+        return DialLearnedAsync(address, cancellationToken);
+    }
+
+    /// <summary>Dials like <see cref="DialAsync"/>, but without trusting a host name that may have come from a remote peer.</summary>
+    internal async Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken)
+    {
         var expected = address.PeerId;
         var target = address.WithoutPeer();
         if (expected == LocalPeer)

@@ -10,7 +10,7 @@ public sealed partial class Libp2pSwitch
 
     /// <summary>
     /// Expands a <c>/dnsaddr</c> address into the addresses that this switch can dial, each with its peer id. Without <c>/p2p</c>, the result covers all the
-    /// peers of the name. Any other address is returned unchanged.
+    /// peers of the name. Any other address is returned unchanged. The name must come from the user, because its records are trusted.
     /// </summary>
     /// <exception cref="IOException">DNS failed, or the name has no dialable address.</exception>
     public async Task<IReadOnlyList<Multiaddr>> ResolveAsync(Multiaddr address, CancellationToken cancellationToken = default)
@@ -32,6 +32,11 @@ public sealed partial class Libp2pSwitch
         {
             Connectivity.Record(ConnectivityStep.Dns, false, $"cannot resolve {name}: {e.Message}");
             throw new HostNotFoundException($"Cannot resolve {address}: {e.Message}. Check this machine's DNS settings.", e);
+        }
+
+        foreach (var resolved in found)
+        {
+            _hosts.Trust(resolved, AddressScope.Loopback);
         }
 
         // A retired name is not a DNS failure while other names resolve.

@@ -1,4 +1,5 @@
 using Hyperspace.Libp2p.Identify;
+using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
@@ -33,7 +34,14 @@ public sealed partial class Libp2pSwitch
     {
         connection.Clock = ReadRemoteClock(message) ?? connection.Clock;
         RecordObservedAddress(connection, message.ObservedAddress);
-        var (record, changed) = _store.ApplyIdentify(connection.RemotePeer, message);
+        if (message.ListenAddresses.Any(PublicAddress.IsPublic))
+        {
+            // A nearby peer with a public address forwards records from and to distant peers.
+            WidenNetworkScope(AddressScope.Public);
+        }
+
+        var accepted = message with { ListenAddresses = Accept(message.ListenAddresses, GetPeerDistance(connection)) };
+        var (record, changed) = _store.ApplyIdentify(connection.RemotePeer, accepted);
         _observers.OnIdentified(record, connection.Limited ? 0 : _connections.GetEpoch(connection.RemotePeer), changed);
         var isFirst = !connection.IsIdentified;
         connection.IsIdentified = true;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Transports;
 using Microsoft.Extensions.Logging;
 
@@ -24,7 +25,9 @@ public sealed partial class Libp2pSwitch
         {
             lock (_gate)
             {
-                return [.. _listeners.SelectMany(l => l.Addresses).Concat(_options.AnnounceAddresses).Concat(_announced.Values.SelectMany(a => a)).Distinct()];
+                var listening = _listeners.SelectMany(l => l.Addresses).ToList();
+                var announced = _options.AnnounceAddresses.Concat(_announced.Values.SelectMany(a => a)).ToList();
+                return [.. listening.Union(announced).Union(WebSocketTransport.GetExternalAddresses(listening, announced))];
             }
         }
     }
@@ -97,9 +100,17 @@ public sealed partial class Libp2pSwitch
         ListenAddressesChanged?.Invoke();
     }
 
-    private Task<ITransportListener> OpenListenerAsync(Multiaddr address, CancellationToken cancellationToken) =>
-        Array.Find(_transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
-        ?? throw new IOException($"Cannot listen on '{address}': unsupported transport. Use /ip4/…/tcp/… or /ip6/…/tcp/…, optionally followed by /ws.");
+    private Task<ITransportListener> OpenListenerAsync(Multiaddr address, CancellationToken cancellationToken)
+    {
+        // Listening at a relay dials the relay.
+        if (CircuitAddress.TryParse(address, out var circuit) && circuit.RelayAddress is { } relay)
+        {
+            TrustIfSupplied(relay.WithoutPeer(), circuit.Relay);
+        }
+
+        return Array.Find(_transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
+            ?? throw new IOException($"Cannot listen on '{address}': unsupported transport. Use /ip4 or /ip6 with /tcp, optionally with /ws or /tls/ws.");
+    }
 
     private async Task AddListenersAsync(IReadOnlyList<ITransportListener> listeners)
     {

@@ -43,8 +43,9 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _stopped = _stopping.Token;
-        _tcp = new TcpTransport(options.IsPublic);
-        _transports = [_tcp, new WebSocketTransport()];
+        _hosts = new HostResolver(options.LookUpHost);
+        _tcp = new TcpTransport(options.IsPublic, _hosts);
+        _transports = [_tcp, new WebSocketTransport(_hosts, options.Proxy)];
         _logger = options.LoggerFactory.CreateLogger("Hyperspace.Libp2p.Switch");
         LocalPeer = options.KeyPair.PeerId;
         _connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
@@ -70,7 +71,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             options.KeyPair,
             options.AgentVersion,
             options.TimeProvider,
-            () => ListenAddresses,
+            GetAddressesFor,
             () => _handlers.Names,
             OnIdentifyReceived,
             _logger
@@ -170,15 +171,6 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     public Task DisconnectAsync(PeerId peer) => Task.WhenAll(_connections.GetConnections(peer).Select(c => c.CloseAsync()));
 
     /// <inheritdoc/>
-    public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses)
-    {
-        if (peer != LocalPeer)
-        {
-            _store.AddAddresses(peer, addresses);
-        }
-    }
-
-    /// <inheritdoc/>
     public bool HasDialed(PeerId peer) => GetConnections(peer).Any(c => !c.Inbound);
 
     /// <inheritdoc/>
@@ -199,7 +191,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     public PeerRecord? Find(PeerId peer) => _store.Find(peer);
 
     /// <summary>
-    /// Returns up to <paramref name="max"/> peers with known addresses, most recently seen first. Persist the result and pass it to <see cref="AddAddresses"/>
+    /// Returns up to <paramref name="max"/> peers with known addresses, most recently seen first. Persist the result and pass it to <c>AddAddresses</c>
     /// after a restart.
     /// </summary>
     public IReadOnlyList<PeerRecord> GetKnownPeers(int max) => _store.Snapshot(max);
@@ -272,6 +264,11 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
                 $"The connection with {upgraded.RemotePeer} was rejected because a connection limit was reached or this peer's libp2p switch is "
                     + $"shutting down."
             );
+        }
+
+        if (!connection.RemoteAddress.IsRelayed)
+        {
+            WidenNetworkScope(GetDistance(connection));
         }
 
         _dialer.Backoff.RecordSuccess(upgraded.RemotePeer);

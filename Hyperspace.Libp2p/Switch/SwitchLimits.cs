@@ -68,6 +68,9 @@ public static class SwitchLimits
     /// <summary>The maximum number of dialable addresses returned for one <c>/dnsaddr</c> address.</summary>
     public const int MaxDnsAddrAddresses = 128;
 
+    /// <summary>The maximum number of host names that may resolve to private addresses. The least recently supplied name is evicted first.</summary>
+    public const int MaxTrustedHostNames = 1024;
+
     /// <summary>The maximum number of addresses whose latest dial failure is stored for diagnostics. The oldest failure is evicted first.</summary>
     public const int MaxDialFailures = 256;
 

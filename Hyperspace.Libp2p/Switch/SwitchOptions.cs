@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Microsoft.Extensions.Logging;
@@ -19,8 +20,8 @@ public sealed record SwitchOptions
     public Func<PeerRecord, bool> IsLogged { get; init; } = _ => true;
 
     /// <summary>
-    /// The addresses to listen on: <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>, followed by <c>/ws</c> for WebSocket (browsers). Port 0 selects a free port. If
-    /// empty, the switch only dials.
+    /// The addresses to listen on: <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>, followed by <c>/ws</c> for WebSocket (browsers) or <c>/tls/ws</c> for
+    /// WebSocket over TLS (offices). Port 0 selects a free port. If empty, the switch only dials.
     /// </summary>
     public IReadOnlyList<Multiaddr> ListenAddresses { get; init; } = [];
 
@@ -51,6 +52,18 @@ public sealed record SwitchOptions
 
     /// <inheritdoc cref="SwitchLimits.UnlimitedPathTimeout"/>
     public TimeSpan UnlimitedPathTimeout { get; init; } = SwitchLimits.UnlimitedPathTimeout;
+
+    /// <summary>Whether this peer is going to connect to distant peers, so that <see cref="ISwitch.NetworkScope"/> is public from the start.</summary>
+    public bool JoinsPublicNetwork { get; init; }
+
+    /// <summary>Returns the IP addresses of a host name. Tests replace it.</summary>
+    internal Func<string, AddressFamily, CancellationToken, Task<IPAddress[]>> LookUpHost { get; init; } = Dns.GetHostAddressesAsync;
+
+    /// <summary>
+    /// The proxy for WebSocket dials, or null for <see cref="HttpClient.DefaultProxy"/>, which follows <c>HTTPS_PROXY</c> and <c>NO_PROXY</c>. Loopback
+    /// addresses are always dialed directly.
+    /// </summary>
+    public IWebProxy? Proxy { get; init; }
 
     /// <summary>The time provider.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;

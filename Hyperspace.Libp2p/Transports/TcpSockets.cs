@@ -23,13 +23,14 @@ internal static class TcpSockets
             ? new IPEndPoint(ip, int.Parse(port, CultureInfo.InvariantCulture))
             : null;
 
-    /// <summary>Resolves the host and opens a TCP connection.</summary>
-    /// <exception cref="IOException">The connection failed, or the host name could not be resolved.</exception>
-    public static Task<Socket> ConnectAsync(Multiaddr address, CancellationToken cancellationToken) => ConnectAsync(address, null, cancellationToken);
-
     /// <summary>Resolves the host and opens a TCP connection, from the port that <paramref name="getSourcePort"/> returns if that port is available.</summary>
     /// <exception cref="IOException">The connection failed, or the host name could not be resolved.</exception>
-    public static async Task<Socket> ConnectAsync(Multiaddr address, Func<IPEndPoint, int?>? getSourcePort, CancellationToken cancellationToken)
+    public static async Task<Socket> ConnectAsync(
+        Multiaddr address,
+        HostResolver hosts,
+        Func<IPEndPoint, int?>? getSourcePort,
+        CancellationToken cancellationToken
+    )
     {
         if (!IsHostAndPort(address))
         {
@@ -48,7 +49,7 @@ internal static class TcpSockets
         {
             var addresses = IPAddress.TryParse(host, out var literal)
                 ? [literal]
-                : await Dns.GetHostAddressesAsync(host, family, cancellationToken).ConfigureAwait(false);
+                : await hosts.ResolveAsync(host, family, cancellationToken).ConfigureAwait(false);
             SocketException? failure = null;
             foreach (var ip in addresses)
             {
@@ -124,7 +125,8 @@ internal static class TcpSockets
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new IOException($"Cannot listen on {address}: {e.Message}", e);
+            var remedy = e.SocketErrorCode == SocketError.AccessDenied && endpoint.Port < 1024 ? ". Ports below 1024 need CAP_NET_BIND_SERVICE on Linux" : "";
+            throw new IOException($"Cannot listen on {address}: {e.Message}{remedy}", e);
         }
     }
 

@@ -7,13 +7,14 @@ namespace Hyperspace.Libp2p.Transports;
 
 /// <summary>The TCP transport. It dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> addresses, but listens only on <c>/ip4</c> and <c>/ip6</c> addresses.</summary>
 /// <param name="isPublic">Returns whether an IP address is on the public internet.</param>
-internal sealed class TcpTransport(Func<IPAddress, bool> isPublic) : ITransport
+/// <param name="hosts">Resolves host names.</param>
+internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver hosts) : ITransport
 {
     // The listeners whose port outbound connections may use.
     private ImmutableList<IPEndPoint> _shared = [];
 
     public TcpTransport()
-        : this(PublicAddress.IsPublic) { }
+        : this(PublicAddress.IsPublic, new HostResolver(Dns.GetHostAddressesAsync)) { }
 
     /// <inheritdoc/>
     public bool CanDial(Multiaddr address) => address.WithoutPeer().Components.Count == 2 && TcpSockets.IsHostAndPort(address);
@@ -35,7 +36,7 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic) : ITransport
     public async Task<RawConnection> DialAsync(Multiaddr address, bool fromListenPort, CancellationToken cancellationToken)
     {
         IPEndPoint? dialed = null;
-        var socket = await TcpSockets.ConnectAsync(address, SelectPort, cancellationToken).ConfigureAwait(false);
+        var socket = await TcpSockets.ConnectAsync(address, hosts, SelectPort, cancellationToken).ConfigureAwait(false);
         return ToConnection(socket, address.WithoutPeer(), dialed!);
 
         int? SelectPort(IPEndPoint remote)

@@ -8,29 +8,36 @@ namespace Hyperspace.Libp2p.Transports;
 
 /// <summary>
 /// The WebSocket transport (libp2p/specs websockets). It dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> addresses followed by <c>/ws</c>, <c>/wss</c> or
-/// <c>/tls/ws</c>. It listens only on IP addresses and does not accept TLS. To accept TLS connections, use a reverse proxy that has a certificate.
+/// <c>/tls/ws</c>. It listens only on IP addresses, and serves TLS with a self-signed certificate.
 /// </summary>
-/// <param name="validateCertificate">Validates the TLS server certificate, or null to use the system's validation.</param>
-internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? validateCertificate = null) : ITransport
+/// <param name="hosts">Resolves host names.</param>
+/// <param name="proxySettings">The proxy settings, or null for those of the environment.</param>
+internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySettings) : ITransport
 {
     /// <inheritdoc/>
     public bool CanDial(Multiaddr address) => TcpSockets.IsHostAndPort(address) && (IsPlain(address) || IsSecure(address));
 
     /// <inheritdoc/>
-    public bool CanListen(Multiaddr address) => TcpSockets.IsEndpoint(address) && IsPlain(address);
+    public bool CanListen(Multiaddr address) => TcpSockets.IsEndpoint(address) && CanDial(address);
 
     /// <inheritdoc/>
     public async Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken)
     {
+        if (WebSocketProxy.Find(proxySettings, address) is { } proxy)
+        {
+            var tunnel = await WebSocketProxy.ConnectAsync(proxy, address, IsSecure(address), cancellationToken).ConfigureAwait(false);
+            return new RawConnection(tunnel, address.WithoutPeer());
+        }
+
         var host = address.Components[0].Value!;
-        Stream stream = new NetworkStream(await TcpSockets.ConnectAsync(address, cancellationToken).ConfigureAwait(false), ownsSocket: true);
+        Stream stream = new NetworkStream(await TcpSockets.ConnectAsync(address, hosts, null, cancellationToken).ConfigureAwait(false), ownsSocket: true);
         try
         {
             if (IsSecure(address))
             {
-                var tls = new SslStream(stream, leaveInnerStreamOpen: false, validateCertificate);
+                var tls = new SslStream(stream, leaveInnerStreamOpen: false);
                 stream = tls;
-                await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = host }, cancellationToken).ConfigureAwait(false);
+                await tls.AuthenticateAsClientAsync(WebSocketTls.CreateClientOptions(address), cancellationToken).ConfigureAwait(false);
             }
 
             var name = address.Components[0].Protocol == "ip6" ? $"[{host}]" : host;
@@ -53,16 +60,25 @@ internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? va
 
     /// <inheritdoc/>
     public Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken) =>
-        Task.FromResult<ITransportListener>(new Listener(TcpSockets.Listen(address)));
+        Task.FromResult<ITransportListener>(new Listener(IsSecure(address) ? WebSocketTls.CreateCertificate() : null, TcpSockets.Listen(address)));
+
+    /// <summary>
+    /// Returns the TLS listeners' addresses at this peer's external IP addresses. A cloud server has its public address on no interface, and only its TCP port
+    /// is probed from outside.
+    /// </summary>
+    public static IEnumerable<Multiaddr> GetExternalAddresses(IEnumerable<Multiaddr> listening, IEnumerable<Multiaddr> announced) =>
+        from listener in listening
+        where IsSecure(listener)
+        from external in announced
+        where !external.IsRelayed && PublicAddress.IsPublic(external) && external.Components[0].Protocol == listener.Components[0].Protocol
+        select Multiaddr.Parse($"/{external.Components[0].Protocol}/{external.Components[0].Value}/tcp/{listener.Components[1].Value}/tls/ws");
 
     private static bool IsPlain(Multiaddr address) => address.WithoutPeer().Components is [_, _, { Protocol: "ws" }];
 
     private static bool IsSecure(Multiaddr address) =>
         address.WithoutPeer().Components is [_, _, { Protocol: "wss" }] or [_, _, { Protocol: "tls" }, { Protocol: "ws" }];
 
-    private static Multiaddr ToMultiaddr(IPEndPoint endpoint) => Multiaddr.Parse($"{Multiaddr.FromTcp(endpoint)}/ws");
-
-    private sealed class Listener(Socket socket) : ITransportListener
+    private sealed class Listener(SslStreamCertificateContext? certificate, Socket socket) : ITransportListener
     {
         private readonly IPEndPoint _endpoint = (IPEndPoint)socket.LocalEndPoint!;
 
@@ -72,7 +88,10 @@ internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? va
         {
             var accepted = await TcpSockets.AcceptAsync(socket, cancellationToken).ConfigureAwait(false);
             var stream = new NetworkStream(accepted.Socket, ownsSocket: true);
-            return new RawConnection(stream, ToMultiaddr(accepted.Remote)) { Handshake = token => WebSocketUpgrade.AcceptAsync(stream, token) };
+            return new RawConnection(stream, ToMultiaddr(accepted.Remote))
+            {
+                Handshake = token => certificate is null ? WebSocketUpgrade.AcceptAsync(stream, token) : WebSocketTls.AcceptAsync(stream, certificate, token),
+            };
         }
 
         public ValueTask DisposeAsync()
@@ -80,5 +99,7 @@ internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? va
             socket.Dispose();
             return ValueTask.CompletedTask;
         }
+
+        private Multiaddr ToMultiaddr(IPEndPoint endpoint) => Multiaddr.Parse($"{Multiaddr.FromTcp(endpoint)}{(certificate is null ? "" : "/tls")}/ws");
     }
 }

@@ -61,7 +61,7 @@ internal sealed class HostileNeighbor : IAsyncDisposable
     public static async Task<Socket> ConnectTcpAsync(TargetPeer target)
     {
         using var timeout = new CancellationTokenSource(Timeout);
-        return await TcpSockets.ConnectAsync(target.Address.WithoutPeer(), timeout.Token);
+        return await TcpSockets.ConnectAsync(target.Address.WithoutPeer(), new HostResolver(System.Net.Dns.GetHostAddressesAsync), null, timeout.Token);
     }
 
     public async Task<IPeerStream> OpenAsync(string protocol, CancellationToken cancellationToken = default)

@@ -35,7 +35,8 @@ internal sealed class MembershipRpc(
     public event Action<string, PeerId>? PullRequested;
 
     /// <summary>This peer's current display name and addresses.</summary>
-    public MemberProfile Profile => MemberProfiles.Create(options.DisplayName, AddressRanking.Diversify(network.ListenAddresses));
+    public MemberProfile Profile =>
+        MemberProfiles.Create(options.DisplayName, AddressRanking.Diversify(network.ListenAddresses.VisibleFrom(network.NetworkScope)));
 
     /// <summary>Registers the RPC handlers.</summary>
     public void Serve()
@@ -71,7 +72,7 @@ internal sealed class MembershipRpc(
         try
         {
             var addresses = new PeerAddresses(inviter, [.. MemberProfiles.ParseAddresses(ticket.Addresses)]);
-            network.AddAddresses(inviter, addresses.Addresses);
+            network.AddAddresses(inviter, addresses.Addresses, AddressScope.Loopback);
             await rendezvous.ConnectAsync(addresses, CircleTopics.GetInviterSecret(inviter)).ConfigureAwait(false);
 
             // The inviter must learn that this peer left before it can admit it again.

@@ -8,6 +8,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
@@ -276,7 +277,14 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
 
     private byte[] CreateAnnouncement(bool isLeaving) =>
         ReplicaAnnouncements
-            .Seal(_services.Identity, _maintenance.Contents, _services.Network.ListenAddresses, _services.Clock.Next(), isLeaving, _incarnation)
+            .Seal(
+                _services.Identity,
+                _maintenance.Contents,
+                _services.Network.ListenAddresses.VisibleFrom(_services.Network.NetworkScope),
+                _services.Clock.Next(),
+                isLeaving,
+                _incarnation
+            )
             .Bytes.ToArray();
 
     private void PublishPlacement() =>

@@ -29,7 +29,7 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
         lock (_gate)
         {
             var tools = catalog.State;
-            var listed = string.Join(' ', peer.Switch.ListenAddresses);
+            var listed = string.Join(' ', Addresses);
             var now = (ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds();
             var old = _sealed is null || now > _sealed.Time.WallMs + (ulong)(CapabilityRecords.Lifetime / 2).TotalMilliseconds;
             if (old || !ReferenceEquals(_of, tools) || listed != _addresses)
@@ -81,7 +81,7 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
         CapabilityRecords.Build(
             peer.Identity,
             peer.Options,
-            Dialable(peer.Switch.ListenAddresses),
+            Addresses,
             Offered(audience),
             State.Described.Values.Where(described => described.Audience == audience),
             sequence: 0
@@ -94,6 +94,5 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
         return CapabilityRecords.Seal(peer.Identity, record, time, circle);
     }
 
-    private static IEnumerable<Multiaddr> Dialable(IEnumerable<Multiaddr> addresses) =>
-        addresses.Where(a => a.GetValue("ip4") != "0.0.0.0" && a.GetValue("ip6") != "::");
+    private IEnumerable<Multiaddr> Addresses => peer.Switch.ListenAddresses.VisibleFrom(peer.Switch.NetworkScope);
 }

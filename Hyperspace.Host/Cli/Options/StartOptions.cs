@@ -41,6 +41,11 @@ internal sealed class StartOptions
             $"A multiaddr to listen on. Can be repeated (default: port {PeerOptions.DefaultPort} on IPv4 and IPv6). [env: HYPERSPACE_LISTEN, comma-separated]",
     };
 
+    private readonly Option<string?> _wssPort = new("--wss-port")
+    {
+        Description = "An additional port, usually 443, that serves WebSocket over TLS to peers behind a proxy (default: none). [env: HYPERSPACE_WSS_PORT]",
+    };
+
     private readonly Option<string[]> _bootstrap = new("--bootstrap")
     {
         Description = "The multiaddr of a bootstrap peer, including /p2p/…. Can be repeated (default: none). [env: HYPERSPACE_BOOTSTRAP, comma-separated]",
@@ -166,6 +171,7 @@ internal sealed class StartOptions
             _name,
             _share,
             _listen,
+            _wssPort,
             _network,
             _bootstrap,
             _publicBootstrap,
@@ -216,7 +222,10 @@ internal sealed class StartOptions
             Share = ParseShare(Settings.Resolve(parsed, _share, "SHARE", "outlines")),
             Database = _database.Read(parsed),
             Remote = ParseEndpoint(Settings.Resolve(parsed, _akka, "AKKA_LISTEN", "")),
-            Listen = ParseAddresses(Settings.Resolve(parsed, _listen, "LISTEN", DefaultListen)),
+            Listen = AddWssListeners(
+                ParseAddresses(Settings.Resolve(parsed, _listen, "LISTEN", DefaultListen)),
+                Settings.Resolve(parsed, _wssPort, "WSS_PORT", "")
+            ),
             Bootstrap = ParseAddresses(Settings.Resolve(parsed, _bootstrap, "BOOTSTRAP", "")),
             Network = NetworkConsent.Parse(Settings.Resolve(parsed, _network, "NETWORK", new NetworkConsent(data).ReadDefault())),
             PublicBootstrap = ParseAddresses(Settings.Resolve(parsed, _publicBootstrap, "PUBLIC_BOOTSTRAP", "")) is { Count: > 0 } nodes ? nodes : null,
@@ -268,6 +277,19 @@ internal sealed class StartOptions
         int.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port <= IPEndPoint.MaxPort
             ? port
             : throw CommandException.Usage($"{setting.Source}: invalid port '{setting.Text}'. Specify an integer from 0 to {IPEndPoint.MaxPort}.");
+
+    /// <summary>Adds a TLS WebSocket listener on each IP address that the peer listens on, so that a loopback-only peer stays on loopback.</summary>
+    internal static List<Multiaddr> AddWssListeners(List<Multiaddr> listen, (string Text, string Source) port) =>
+        port.Text.Length == 0
+            ? listen
+            :
+            [
+                .. listen.Union(
+                    listen
+                        .Where(address => address.Components is [{ Protocol: "ip4" or "ip6" }, ..] && !address.IsRelayed)
+                        .Select(address => Multiaddr.Parse($"/{address.Components[0].Protocol}/{address.Components[0].Value}/tcp/{ParsePort(port)}/tls/ws"))
+                ),
+            ];
 
     private static long? ParseMegabytes((string Text, string Source) setting) =>
         setting.Text.Length == 0 ? null

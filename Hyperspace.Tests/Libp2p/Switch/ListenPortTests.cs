@@ -58,7 +58,7 @@ public class ListenPortTests
     [Fact]
     public async Task Another_port_is_used_for_a_busy_pair_of_ports_a_dial_back_and_the_own_address()
     {
-        var transport = new TcpTransport(_ => true);
+        var transport = new TcpTransport(_ => true, new HostResolver(Dns.GetHostAddressesAsync));
         await using var own = await transport.ListenAsync(AnyPort, default);
         await using var other = await new TcpTransport().ListenAsync(AnyPort, default);
         RawConnection[] connections =
@@ -75,7 +75,10 @@ public class ListenPortTests
     [Fact]
     public async Task Shared_port_rejects_a_second_listener_but_allows_a_restart()
     {
-        var (first, second) = (new TcpTransport(_ => true), new TcpTransport(_ => true));
+        var (first, second) = (
+            new TcpTransport(_ => true, new HostResolver(Dns.GetHostAddressesAsync)),
+            new TcpTransport(_ => true, new HostResolver(Dns.GetHostAddressesAsync))
+        );
         await using var remote = await new TcpTransport().ListenAsync(AnyPort, default);
         await using var listener = await first.ListenAsync(AnyPort, default);
         var address = listener.Addresses[0];

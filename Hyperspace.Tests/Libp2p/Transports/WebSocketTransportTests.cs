@@ -1,11 +1,11 @@
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Noise;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Libp2p.Transports;
 using Hyperspace.Tests.Libp2p.Switch;
@@ -18,6 +18,7 @@ public class WebSocketTransportTests
     [Theory]
     [InlineData("/ip4/127.0.0.1/tcp/1/ws", true, true)]
     [InlineData("/ip6/::1/tcp/1/ws/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp", true, true)]
+    [InlineData("/ip4/127.0.0.1/tcp/1/tls/ws", true, true)]
     [InlineData("/dns4/example.org/tcp/1/ws", true, false)]
     [InlineData("/dns/example.org/tcp/443/wss", true, false)]
     [InlineData("/dns6/example.org/tcp/443/tls/ws", true, false)]
@@ -26,7 +27,7 @@ public class WebSocketTransportTests
     [InlineData("/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp/p2p-circuit", false, false)]
     public void Transport_dials_and_listens_only_on_WebSocket_addresses(string address, bool dials, bool listens)
     {
-        var transport = new WebSocketTransport();
+        var transport = new WebSocketTransport(new HostResolver(Dns.GetHostAddressesAsync), null);
         Assert.Equal((dials, listens), (transport.CanDial(Multiaddr.Parse(address)), transport.CanListen(Multiaddr.Parse(address))));
         Assert.False(dials && new TcpTransport().CanDial(Multiaddr.Parse(address)));
     }
@@ -35,6 +36,7 @@ public class WebSocketTransportTests
     [InlineData("/ip4/127.0.0.1/tcp/0/ws", null)]
     [InlineData("/ip6/::1/tcp/0/ws", null)]
     [InlineData("/ip4/127.0.0.1/tcp/0/ws", "/dns4/localhost")]
+    [InlineData("/ip4/127.0.0.1/tcp/0/tls/ws", null)]
     public async Task Two_peers_exchange_data_over_WebSocket(string listen, string? host)
     {
         await using var alice = await TestSwitch.StartAsync();
@@ -56,31 +58,32 @@ public class WebSocketTransportTests
     }
 
     [Fact]
-    public async Task TLS_dial_succeeds_only_with_a_trusted_certificate()
+    public async Task Self_signed_certificate_for_a_name_is_accepted_only_if_the_address_has_a_peer_id()
     {
-        await using var inner = await StartAsync("/ip4/127.0.0.1/tcp/0/ws");
-        using var certificate = Certificate();
-        using var proxy = new TcpListener(IPAddress.Loopback, 0);
-        proxy.Start();
-        using var stop = new CancellationTokenSource();
-        var serving = TlsProxyAsync(proxy, certificate, Port(inner), stop.Token);
-        var address = Multiaddr.Parse($"/dns4/localhost/tcp/{((IPEndPoint)proxy.LocalEndpoint).Port}/tls/ws");
+        await using var alice = await TestSwitch.StartAsync();
+        await using var bob = await StartAsync("/ip4/127.0.0.1/tcp/0/tls/ws");
+        var address = Multiaddr.Parse($"/dns4/localhost/tcp/{Port(bob)}/wss");
 
-        await Assert.ThrowsAnyAsync<IOException>(() => new WebSocketTransport().DialAsync(address, stop.Token));
-        var presented = "";
-        var raw = await new WebSocketTransport((_, shown, _, _) => (presented = shown!.GetCertHashString()).Length > 0).DialAsync(address, stop.Token);
-        Assert.Equal(certificate.GetCertHashString(), presented);
-        await using (raw.Stream)
-        {
-            var header = Encoding.ASCII.GetBytes("\u0013/multistream/1.0.0\n");
-            await raw.Stream.WriteAsync(header, stop.Token);
-            var answer = new byte[header.Length];
-            await raw.Stream.ReadExactlyAsync(answer, stop.Token);
-            Assert.Equal(header, answer);
-        }
+        var error = await Assert.ThrowsAnyAsync<IOException>(() => alice.Switch.DialAsync(address));
+        Assert.Contains("TLS handshake", error.Message, StringComparison.Ordinal);
+        using var impostor = KeyPair.Generate();
+        await Assert.ThrowsAsync<NoiseException>(() => alice.Switch.DialAsync(address.WithPeer(impostor.PeerId)));
+        Assert.Equal(bob.PeerId, await alice.Switch.DialAsync(address.WithPeer(bob.PeerId)));
+    }
 
-        await stop.CancelAsync();
-        await serving;
+    [Fact]
+    public async Task TLS_listener_survives_a_client_without_TLS_and_is_announced_at_the_external_IP_address()
+    {
+        await using var alice = await TestSwitch.StartAsync();
+        await using var bob = await StartAsync("/ip4/127.0.0.1/tcp/0/tls/ws");
+        await Assert.ThrowsAnyAsync<IOException>(() => alice.Switch.DialAsync(Multiaddr.Parse($"/ip4/127.0.0.1/tcp/{Port(bob)}/ws")));
+        await alice.Switch.DialAsync(bob.Address);
+
+        bob.Switch.Announce("test", [Multiaddr.Parse("/ip4/11.1.0.2/tcp/7421"), Multiaddr.Parse("/ip4/10.0.0.2/tcp/7421")]);
+        Assert.Equal(
+            [$"/ip4/127.0.0.1/tcp/{Port(bob)}/tls/ws", $"/ip4/11.1.0.2/tcp/{Port(bob)}/tls/ws"],
+            bob.Switch.ListenAddresses.Select(a => a.ToString()).Where(a => a.EndsWith("/ws", StringComparison.Ordinal))
+        );
     }
 
     [Theory]
@@ -142,38 +145,6 @@ public class WebSocketTransportTests
         TestSwitch.StartAsync(o => o with { ListenAddresses = [Multiaddr.Parse(listen)], TimeProvider = time ?? o.TimeProvider });
 
     private static int Port(TestSwitch peer) => int.Parse(peer.Address.GetValue("tcp")!, System.Globalization.CultureInfo.InvariantCulture);
-
-    private static X509Certificate2 Certificate()
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256);
-        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-    }
-
-    /// <summary>Runs a reverse proxy that terminates TLS and forwards the bytes to the peer.</summary>
-    private static async Task TlsProxyAsync(TcpListener listener, X509Certificate2 certificate, int port, CancellationToken stop)
-    {
-        try
-        {
-            while (true)
-            {
-                using var client = await listener.AcceptTcpClientAsync(stop);
-                await using var tls = new SslStream(client.GetStream());
-                try
-                {
-                    await tls.AuthenticateAsServerAsync(certificate);
-                    using var server = new TcpClient();
-                    await server.ConnectAsync(IPAddress.Loopback, port, stop);
-                    await Task.WhenAny(tls.CopyToAsync(server.GetStream(), stop), server.GetStream().CopyToAsync(tls, stop));
-                }
-                catch (Exception e) when (e is IOException or System.Security.Authentication.AuthenticationException)
-                {
-                    // A client that does not trust the certificate disconnects.
-                }
-            }
-        }
-        catch (OperationCanceledException) { }
-    }
 
     /// <summary>Asserts that the connection is closed, either gracefully or by a reset.</summary>
     private static async Task AssertClosedAsync(Func<Task<int>> read)

@@ -1,0 +1,55 @@
+using System.Net;
+
+namespace Hyperspace.Libp2p.Multiformats;
+
+/// <summary>
+/// The extent within which an address is meaningful, or the distance of a peer, from nearest to farthest. Two peers exchange only the addresses whose scope is
+/// at least their distance.
+/// </summary>
+public enum AddressScope
+{
+    /// <summary>This machine.</summary>
+    Loopback,
+
+    /// <summary>A private network. Includes every other special-purpose range, such as link-local and carrier-grade NAT addresses.</summary>
+    Private,
+
+    /// <summary>The internet.</summary>
+    Public,
+}
+
+/// <summary>Classifies addresses by <see cref="AddressScope"/>.</summary>
+public static class AddressScopes
+{
+    private static readonly IPNetwork Nat64 = IPNetwork.Parse("64:ff9b::/96");
+
+    /// <summary>Returns the scope of an IP address.</summary>
+    public static AddressScope GetScope(this IPAddress ip)
+    {
+        ArgumentNullException.ThrowIfNull(ip);
+        ip = ip.IsIPv4MappedToIPv6 || Nat64.Contains(ip) ? new IPAddress(ip.GetAddressBytes().AsSpan(12)) : ip;
+
+        // A connection to the unspecified address arrives at this machine.
+        return IPAddress.IsLoopback(ip) || ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any) ? AddressScope.Loopback
+            : PublicAddress.IsPublic(ip) ? AddressScope.Public
+            : AddressScope.Private;
+    }
+
+    /// <summary>
+    /// Returns the scope of a multiaddr's host, which is the relay for a relayed address. A name other than <c>localhost</c> counts as public.
+    /// </summary>
+    public static AddressScope GetScope(this Multiaddr address)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        var host = address.Components[0].Value ?? "";
+
+        // A DNS component can hold an IP address, too.
+        return IPAddress.TryParse(host, out var ip) ? ip.GetScope()
+            : $".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase) ? AddressScope.Loopback
+            : AddressScope.Public;
+    }
+
+    /// <summary>Returns the addresses that are meaningful to a peer at the given distance.</summary>
+    public static IEnumerable<Multiaddr> VisibleFrom(this IEnumerable<Multiaddr> addresses, AddressScope distance) =>
+        addresses.Where(address => address.GetScope() >= distance);
+}
