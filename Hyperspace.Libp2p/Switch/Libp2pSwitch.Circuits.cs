@@ -12,6 +12,9 @@ public sealed partial class Libp2pSwitch
     // A relay's limits depend on its budget and its circles, so a relay that was limited is tried again later.
     private static readonly TimeSpan LimitedRelayRetryInterval = TimeSpan.FromMinutes(10);
 
+    // A message that is waiting justifies an earlier attempt, for example after this peer has joined the relay's circle.
+    private static readonly TimeSpan LimitedRelayRetryIntervalForMessages = TimeSpan.FromSeconds(15);
+
     private readonly OrderedDictionary<(PeerId Peer, PeerId Relay), long> _limitedRelays = [];
 
     /// <inheritdoc/>
@@ -26,7 +29,7 @@ public sealed partial class Libp2pSwitch
     {
         ArgumentNullException.ThrowIfNull(peer);
         var startedAt = _options.TimeProvider.GetTimestamp();
-        _tasks.Run(() => DialUnlimitedRelaysAsync(peer));
+        _tasks.Run(() => DialUnlimitedRelaysAsync(peer, LimitedRelayRetryIntervalForMessages));
         while (_connections.SelectBest(peer) is null)
         {
             if (_options.TimeProvider.GetElapsedTime(startedAt) >= _options.UnlimitedPathTimeout)
@@ -94,13 +97,13 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>Opens circuits through the peer's other relays until one of them has no limits.</summary>
-    private async Task DialUnlimitedRelaysAsync(PeerId peer)
+    private async Task DialUnlimitedRelaysAsync(PeerId peer, TimeSpan retryInterval)
     {
         try
         {
             for (var i = 0; i < SwitchLimits.MaxRelaysPerUpgrade && _connections.SelectBest(peer) is null; i++)
             {
-                Multiaddr[] untried = [.. GetRelayAddresses(peer).Where(address => !IsKnownAsLimited(peer, address))];
+                Multiaddr[] untried = [.. GetRelayAddresses(peer).Where(address => !IsKnownAsLimited(peer, address, retryInterval))];
                 if (untried.Length == 0)
                 {
                     return;
@@ -124,12 +127,12 @@ public sealed partial class Libp2pSwitch
 
     private static PeerId? GetRelay(Multiaddr address) => CircuitAddress.TryParse(address, out var circuit) ? circuit.Relay : null;
 
-    private bool IsKnownAsLimited(PeerId peer, Multiaddr address)
+    private bool IsKnownAsLimited(PeerId peer, Multiaddr address, TimeSpan retryInterval)
     {
         lock (_gate)
         {
             return GetRelay(address) is not { } relay
-                || (_limitedRelays.TryGetValue((peer, relay), out var seenAt) && _options.TimeProvider.GetElapsedTime(seenAt) < LimitedRelayRetryInterval);
+                || (_limitedRelays.TryGetValue((peer, relay), out var seenAt) && _options.TimeProvider.GetElapsedTime(seenAt) < retryInterval);
         }
     }
 
@@ -160,7 +163,7 @@ public sealed partial class Libp2pSwitch
         _observers.OnLimited(peer);
         if (IsNeighbor(peer.Peer))
         {
-            _tasks.Run(() => DialUnlimitedRelaysAsync(peer.Peer));
+            _tasks.Run(() => DialUnlimitedRelaysAsync(peer.Peer, LimitedRelayRetryInterval));
         }
     }
 
