@@ -11,7 +11,7 @@ public sealed partial class HolePunchService
     // The measured round trip includes any time that the remote peer waited for its own address.
     private static readonly TimeSpan MaxSyncDelay = TimeSpan.FromSeconds(1);
 
-    private readonly HashSet<PeerConnection> _upgrading = [];
+    private readonly HashSet<PeerId> _upgrading = [];
 
     // Behind a symmetric NAT, only a peer that accepts connections from any port is reachable. One attempt determines that.
     private bool IsSymmetric => _switch.ExternalAddresses is [{ Nat: NatType.Symmetric }];
@@ -22,32 +22,54 @@ public sealed partial class HolePunchService
             ? HolePunchLimits.MaxRetryDelay
             : TimeSpan.FromSeconds(Math.Min(InitialRetryDelay.TotalSeconds * Math.Pow(5, failures - 1), HolePunchLimits.MaxRetryDelay.TotalSeconds));
 
-    private async Task UpgradeAsync(PeerConnection relayed)
+    // The backoff belongs to the peer, not to a circuit, because limited circuits are replaced every two minutes.
+    private async Task UpgradeAsync(PeerId peer)
     {
-        using var closed = CancellationTokenSource.CreateLinkedTokenSource(relayed.ClosedToken, _stopped);
-        var failures = 0;
-        while (!closed.IsCancellationRequested)
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stopped);
+        var (failures, changed, backoff) = (0, Task.CompletedTask, Task.CompletedTask);
+        while (FindCircuitOrStop(peer) is { } relayed)
         {
-            if (_switch.FindDirectConnection(relayed.RemotePeer) is { } direct)
+            using var closed = CancellationTokenSource.CreateLinkedTokenSource(relayed.ClosedToken, _stopped);
+            if (_switch.FindDirectConnection(peer) is { } direct)
             {
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(direct.ClosedToken, closed.Token);
                 await Task.Delay(Timeout.InfiniteTimeSpan, _time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                failures = 0;
-                continue;
+                (failures, backoff) = (0, Task.CompletedTask);
             }
-
-            var changed = Volatile.Read(ref _addressesChanged).Task;
-            await RunRoundAsync(relayed, closed.Token).ConfigureAwait(false);
-            if (_switch.FindDirectConnection(relayed.RemotePeer) is null)
+            else if (!backoff.IsCompleted)
             {
-                await changed.WaitAsync(GetRetryDelay(++failures, IsSymmetric), _time, closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await backoff.WaitAsync(closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            else
+            {
                 failures = changed.IsCompleted ? 0 : failures;
+                changed = Volatile.Read(ref _addressesChanged).Task;
+                await RunRoundAsync(relayed, closed.Token).ConfigureAwait(false);
+
+                // A round that lost its circuit is repeated on the next one without a delay.
+                if (relayed.IsUsable)
+                {
+                    backoff = Task.WhenAny(changed, Task.Delay(GetRetryDelay(++failures, IsSymmetric), _time, ended.Token));
+                }
             }
         }
 
+        await ended.CancelAsync().ConfigureAwait(false);
+    }
+
+    private PeerConnection? FindCircuitOrStop(PeerId peer)
+    {
         lock (_gate)
         {
-            _upgrading.Remove(relayed);
+            var newest = _stopped.IsCancellationRequested
+                ? null
+                : _switch.GetConnections(peer).LastOrDefault(c => c is { Inbound: true, IsUsable: true, RemoteAddress.IsRelayed: true });
+            if (newest is null)
+            {
+                _upgrading.Remove(peer);
+            }
+
+            return newest;
         }
     }
 

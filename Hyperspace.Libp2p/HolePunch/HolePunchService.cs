@@ -223,10 +223,10 @@ public sealed partial class HolePunchService : IAsyncDisposable
                     session.End();
                 }
             }
-            else if (connection.Inbound && message.Protocols.Contains(HolePunchMessages.Protocol) && _upgrading.Add(connection))
+            else if (connection.Inbound && message.Protocols.Contains(HolePunchMessages.Protocol) && _upgrading.Add(connection.RemotePeer))
             {
                 // go-libp2p adds the protocol with an Identify push once it knows its own external address.
-                _tasks.Run(() => UpgradeAsync(connection));
+                _tasks.Run(() => UpgradeAsync(connection.RemotePeer));
             }
         }
     }
