@@ -6,7 +6,6 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
-using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
@@ -91,7 +90,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     /// are not either.
     /// </summary>
     public static bool IsNeighbor(PeerRecord peer, PeerOptions options, IPeerDirectory directory) =>
-        (!options.JoinsNetwork || peer.Protocols.Contains(RpcService.ProtocolId)) && MayDial(peer.Peer, options, directory);
+        (!options.JoinsNetwork || NeighborSwitch.RunsHyperspace(peer)) && MayDial(peer.Peer, options, directory);
 
     protected override void PreStart()
     {
@@ -229,6 +228,8 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private sealed class Observer(IActorRef actor, bool redialsImmediately) : ISwitchObserver
     {
         public void PeerIdentified(PeerRecord peer) => actor.Tell(new PeerConnected(peer));
+
+        public void LimitedPeerIdentified(PeerRecord peer) => PeerIdentified(peer);
 
         public void PeerUpdated(PeerRecord peer) => PeerIdentified(peer);
 

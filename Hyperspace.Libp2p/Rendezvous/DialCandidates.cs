@@ -49,7 +49,7 @@ internal sealed class DialCandidates
         candidate.OfferedAt = ++_offers;
     }
 
-    /// <summary>Returns the providers to dial now: wanted peers first, then those with the fewest failures. Report each result to <see cref="Complete"/>.</summary>
+    /// <summary>Returns the providers to dial now: wanted peers first, then those with the fewest failures. Call <see cref="Complete"/> for each.</summary>
     public IReadOnlyList<PeerId> Take(RendezvousView view)
     {
         var taken = new List<PeerId>();

@@ -71,7 +71,7 @@ internal sealed class PublicDhtClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Dials some known servers and the given bootstrap nodes. Returns one entry per node: null if it responded, or the cause of the failure.</summary>
+    /// <summary>Dials some known servers and the given bootstrap nodes. Returns each node's error, or null if it responded.</summary>
     public Task<string?[]> BootstrapAsync(IEnumerable<Multiaddr> list)
     {
         var servers = Sample(GetKnownServers().Where(server => !_switch.HasDialed(server.Peer)), MaxServersPerDial);

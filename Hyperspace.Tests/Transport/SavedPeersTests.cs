@@ -1,10 +1,14 @@
 using FsCheck.Xunit;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Transport;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Rendezvous;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Circles;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
@@ -122,6 +126,25 @@ public class SavedPeersTests
         {
             directory.Delete(recursive: true);
         }
+    }
+
+    [Theory]
+    [InlineData(NetworkMode.Public, RpcService.ProtocolId, PeerRelation.Stranger, true)]
+    [InlineData(NetworkMode.Public, RendezvousOptions.DhtProtocol, PeerRelation.Stranger, false)]
+    [InlineData(NetworkMode.Circles, RpcService.ProtocolId, PeerRelation.Stranger, false)]
+    [InlineData(NetworkMode.Circles, RpcService.ProtocolId, PeerRelation.Member, true)]
+    public void Ipfs_nodes_are_not_saved_and_neither_are_strangers_in_circles_mode(NetworkMode mode, string protocol, PeerRelation relation, bool isSaved)
+    {
+        var (peer, directory) = (Peer(1).Peer, new FakePeerDirectory("self"));
+        directory.Set(peer.ToString(), relation);
+        var options = new PeerOptions
+        {
+            DataDirectory = "unused",
+            Listen = [Multiaddr.Parse("/ip4/0.0.0.0/tcp/0")],
+            Network = mode,
+        };
+
+        Assert.Equal(isSaved, BootstrapActor.IsNeighbor(new PeerRecord(peer, [], [protocol], null), options, directory));
     }
 
     private static PeerAddresses Peer(int port) => new(KeyPair.Generate().PeerId, [Multiaddr.Parse($"/ip4/127.0.0.1/tcp/{port}")]);
