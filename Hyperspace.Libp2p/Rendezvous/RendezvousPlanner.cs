@@ -174,7 +174,7 @@ internal sealed class RendezvousPlanner(Func<double> random)
         if (accepted == 0)
         {
             // The connected servers may have stopped responding. The next exploration finds out.
-            _serversRespond = null;
+            _serversRespond = _serversRespond == true ? null : _serversRespond;
             state?.Announce.BackOff(now);
         }
         else if (state is not null)
