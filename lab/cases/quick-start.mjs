@@ -21,7 +21,8 @@ export default async function (lab) {
     const server = await ToolServer.start(alice.host);
     await alice.cli('tools', 'add', 'noise', 'Generates noise of a given size.', '--url', server.url, '--price', `${price}`);
     const tool = await until('bob to discover the tool', async () => JSON.parse(await bob.cli('discover', 'noise', '--json'))[0]);
-    assert.match(await bob.cli('invoke', tool.id, '{"key":"hi","bytes":16}'), /ok in .* cost 0\.001/);
+    const result = JSON.parse(await bob.cli('invoke', tool.id, '{"key":"hi","bytes":16}', '--json'));
+    assert.deepEqual([result.ok, result.cost], [true, price]);
 
     const peers = await bob.cli('peers');
     console.log(peers);
