@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { until } from '../lib/system.mjs';
 
-export const summary = 'A host with public addresses behind an IPv4 firewall holds reservations. After an inbound IPv6 connection, it relays and still has a relay.';
+export const summary = 'A dual-stack host behind an IPv4 firewall relays after an inbound IPv6 connection, and still holds a reservation.';
 export const programs = ['ipfs'];
 
 const status = async (peer) => (await peer.rpc('node.info')).network;
