@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Tests.Libp2p.Relay;
+using Hyperspace.Tests.Libp2p.Switch;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Circles;
@@ -15,6 +16,9 @@ public class LimitedRelayTests
     public async Task Peers_trade_and_form_a_circle_and_a_result_that_does_not_fit_is_refunded()
     {
         await using var relay = (await RelayPeer.StartRelayAsync()).Peer;
+
+        // An IPFS node runs no Hyperspace protocol.
+        relay.Switch.Unhandle(TestSwitch.Echo);
         await using var tool = await CountingTool.StartAsync();
         await using var ada = new CirclePeer("ada", o => o with { Listen = [], Relays = [relay.Address], RefundsFailedCalls = false });
         await using var bob = new CirclePeer("bob", o => o with { Listen = [], Relays = [relay.Address] });
