@@ -422,6 +422,12 @@ class ConnectedPeer(Record):
     """The peer's display name, or null if the peer is in none of this peer's circles."""
     relation: Literal["member", "trusted", "stranger", "blocked"]
     """The peer's relation to this peer."""
+    path: Literal["direct", "lan", "relayed"]
+    """The route to the peer: "direct" over the internet, "lan" within this machine or a private network, or "relayed"."""
+    relay: Optional[str]
+    """The peer ID of the relay, or null if the path is not relayed."""
+    limited: bool
+    """Whether the relay limits the data and duration of the connection."""
 
 
 class Credit(Record):
@@ -907,6 +913,38 @@ class Neighbour(Record):
     """Whether the peer was caught publishing false outcomes. All records from a distrusted peer are ignored."""
     agent_version: Optional[str]
     """The peer's program name and version."""
+    path: Literal["direct", "lan", "relayed"]
+    """The route to the peer: "direct" over the internet, "lan" within this machine or a private network, or "relayed"."""
+    relay: Optional[str]
+    """The peer ID of the relay, or null if the path is not relayed."""
+    limited: bool
+    """Whether the relay limits the data and duration of the connection."""
+
+
+class NetworkStatus(Record):
+    """The way in which a peer joins the network and is reached."""
+
+    mode: Literal["public", "circles", "off"]
+    """The network mode: "public", "circles" or "off"."""
+    loopback_only: bool
+    """Whether the peer listens only on loopback addresses. Such a peer does not join the public network in any mode."""
+    reachability: Literal["public", "private", "unknown"]
+    """Whether other peers can dial this peer: "public", "private" behind a NAT or firewall, or "unknown" until it is tested."""
+    relays: List[str]
+    """The peer IDs of the relays at which this peer has a reservation."""
+    steps: List[NetworkStep]
+    """The latest result of each connectivity step. A step that is disabled or has not finished is omitted."""
+
+
+class NetworkStep(Record):
+    """The latest result of a step in joining the network or becoming reachable."""
+
+    step: str
+    """The step: "dns", "bootstrap", "rendezvous", "mdns", "external_address", "nat_type", "port_mapping", "reservation" or "hole_punch"."""
+    ok: bool
+    """Whether the step succeeded. A failed step is not always a problem. Call node.diagnose for the failures that matter."""
+    detail: str
+    """The result, or the cause of the failure."""
 
 
 class NotePreview(Record):
@@ -999,7 +1037,7 @@ class PeerInfo(Record):
     uptime_seconds: float
     """The time since the peer started, in seconds."""
     connected_peers: int
-    """The number of connected peers."""
+    """The number of connected Hyperspace peers. Nodes of the public DHT are not counted."""
     topics: List[str]
     """The gossip topics that the peer subscribes to."""
     dht_peers: int
@@ -1012,6 +1050,8 @@ class PeerInfo(Record):
     """The operating system's process ID."""
     underway: List[LongWork]
     """The long-running operations in progress, such as the initial indexing of documents."""
+    network: NetworkStatus
+    """The network mode, reachability and connectivity steps."""
 
 
 class PeerName(Record):
@@ -1745,8 +1785,9 @@ Health._records = {"parts": each(PartHealth)}
 Lesson._records = {"ratings": PeerRating}
 LessonPage._records = {"lessons": Lesson}
 ListedSession._records = {"budget": Budget}
+NetworkStatus._records = {"steps": NetworkStep}
 PeerEvents._records = {"events": PeerEvent}
-PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork}
+PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork, "network": NetworkStatus}
 PeerReputation._records = {"reasons": ReputationReason}
 PlaybookBullets._records = {"bullets": Bullet, "publicBullets": PublicBullet}
 RecalledItem._records = {"lesson": Lesson, "run": Run}

@@ -1794,6 +1794,12 @@ export interface ConnectedPeer {
   displayName: string | null
   /** The peer's relation to this peer. */
   relation: "member" | "trusted" | "stranger" | "blocked"
+  /** The route to the peer: "direct" over the internet, "lan" within this machine or a private network, or "relayed". */
+  path: "direct" | "lan" | "relayed"
+  /** The peer ID of the relay, or null if the path is not relayed. */
+  relay: string | null
+  /** Whether the relay limits the data and duration of the connection. */
+  limited: boolean
 }
 
 /** The credit that this peer extends to a counterparty in one currency. */
@@ -2242,6 +2248,36 @@ export interface Neighbour {
   distrusted: boolean
   /** The peer's program name and version. */
   agentVersion: string | null
+  /** The route to the peer: "direct" over the internet, "lan" within this machine or a private network, or "relayed". */
+  path: "direct" | "lan" | "relayed"
+  /** The peer ID of the relay, or null if the path is not relayed. */
+  relay: string | null
+  /** Whether the relay limits the data and duration of the connection. */
+  limited: boolean
+}
+
+/** The way in which a peer joins the network and is reached. */
+export interface NetworkStatus {
+  /** The network mode: "public", "circles" or "off". */
+  mode: "public" | "circles" | "off"
+  /** Whether the peer listens only on loopback addresses. Such a peer does not join the public network in any mode. */
+  loopbackOnly: boolean
+  /** Whether other peers can dial this peer: "public", "private" behind a NAT or firewall, or "unknown" until it is tested. */
+  reachability: "public" | "private" | "unknown"
+  /** The peer IDs of the relays at which this peer has a reservation. */
+  relays: string[]
+  /** The latest result of each connectivity step. A step that is disabled or has not finished is omitted. */
+  steps: NetworkStep[]
+}
+
+/** The latest result of a step in joining the network or becoming reachable. */
+export interface NetworkStep {
+  /** The step: "dns", "bootstrap", "rendezvous", "mdns", "externalAddress", "natType", "portMapping", "reservation" or "holePunch". */
+  step: string
+  /** Whether the step succeeded. A failed step is not always a problem. Call node.diagnose for the failures that matter. */
+  ok: boolean
+  /** The result, or the cause of the failure. */
+  detail: string
 }
 
 /** A note as its audience would read it. */
@@ -2326,7 +2362,7 @@ export interface PeerInfo {
   profile: string
   /** The time since the peer started, in seconds. */
   uptimeSeconds: number
-  /** The number of connected peers. */
+  /** The number of connected Hyperspace peers. Nodes of the public DHT are not counted. */
   connectedPeers: number
   /** The gossip topics that the peer subscribes to. */
   topics: string[]
@@ -2340,6 +2376,8 @@ export interface PeerInfo {
   processId: number
   /** The long-running operations in progress, such as the initial indexing of documents. */
   underway: LongWork[]
+  /** The network mode, reachability and connectivity steps. */
+  network: NetworkStatus
 }
 
 /** The name under which a peer is shown. */
