@@ -54,8 +54,10 @@ public sealed partial class Libp2pSwitch
     private IReadOnlyList<Multiaddr> GetAddressesFor(PeerConnection connection)
     {
         var distance = GetPeerDistance(connection);
-        var relay = GetRelay(connection.RemoteAddress);
-        return [.. ListenAddresses.Where(a => a.GetScope() >= distance || (relay is not null && GetRelay(a) == relay))];
+
+        // A peer that uses a private relay may know the other relays on that network. Their addresses are not this peer's own.
+        var relayScope = connection.RemoteAddress.GetScope();
+        return [.. ListenAddresses.Where(a => a.GetScope() >= distance || (a.IsRelayed && a.GetScope() >= relayScope))];
     }
 
     /// <summary>Trusts the host name of an address that is dialed explicitly, unless the caller only took the address from the peer store.</summary>

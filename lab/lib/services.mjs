@@ -54,12 +54,3 @@ export async function startPortMapping(router, { pcp = true, upnp = true } = {})
   await listening(router, daemon, 'miniupnpd', pcp ? 5351 : 1900);
   return { daemon, rules: () => router.exec(['nft', 'list', 'chain', 'inet', 'filter', 'prerouting_miniupnpd']) };
 }
-
-/** Creates a self-signed TLS certificate for a DNS name or an IP address. A peer trusts it if SSL_CERT_FILE names the certificate file. */
-export async function createCertificate(host, name) {
-  const [certificate, key] = [`${host.folder}/tls.crt`, `${host.folder}/tls.key`];
-  const subject = ['-subj', `/CN=${name}`, '-addext', `subjectAltName=${/^[\d.]+$/.test(name) ? 'IP' : 'DNS'}:${name}`];
-  const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', key];
-  await host.exec(['openssl', 'req', '-x509', '-days', '2', ...subject, ...newKey, '-out', certificate]);
-  return { certificate, key };
-}

@@ -112,7 +112,7 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         await StartAsync();
         var call = CallAsync(requestBytes: 4, responseBytes: 1_000_000);
         await Eventually.TrueAsync(() => Volatile.Read(ref _executions) == 1);
-        await _callee.ListenAtAsync((await StartRelayAsync(limit: default(RelayLimit))).Address);
+        await ListenAtAnotherRelayAsync(await StartRelayAsync(limit: default(RelayLimit)));
         await call;
         await Eventually.TrueAsync(() => !_caller.Switch.GetConnections(_callee.PeerId).Any(c => c.Limited));
         Assert.Equal(1, _executions);
@@ -139,7 +139,7 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         await StartAsync();
         var other = await StartRelayAsync(limit: null);
         var first = _caller.Switch.GetConnections(_callee.PeerId)[0];
-        await _callee.ListenAtAsync(other.Address);
+        await ListenAtAnotherRelayAsync(other);
 
         // The caller tries the new relay, and the new circuit replaces the first one.
         var circuits = await Eventually.PollAsync(
@@ -197,6 +197,13 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     {
         var options = RelayPeer.HighLimits with { CircuitLimit = limit ?? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024) };
         return Own((await RelayPeer.StartRelayAsync(options, _circuitTime)).Peer);
+    }
+
+    // The caller does not accept a new loopback address from a relayed peer, so it must already know the relay.
+    private async Task ListenAtAnotherRelayAsync(TestSwitch relay)
+    {
+        _caller.Switch.AddAddresses(relay.PeerId, [relay.Address], AddressScope.Loopback);
+        await _callee.ListenAtAsync(relay.Address);
     }
 
     /// <summary>Connects the peers without a relay, and waits until the relayed connection has closed.</summary>
