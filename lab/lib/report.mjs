@@ -34,7 +34,7 @@ export class Report {
   print() {
     const rows = [];
     for (const [name, { target, values }] of this.#times) {
-      const sorted = values.toSorted((a, b) => a - b);
+      const sorted = [...values].sort((a, b) => a - b);
       const measured = values.length === 1 ? format(sorted[0]) : `median ${format(sorted[sorted.length >> 1])}, max ${format(sorted.at(-1))}`;
       rows.push({ name, measured, goal: target && `at most ${target} s`, met: !target || sorted.at(-1) <= target });
     }
