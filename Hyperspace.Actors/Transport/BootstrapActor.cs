@@ -65,7 +65,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
             _backoff = _backoff.Next(m.AllConnected);
             Timers.StartSingleTimer(nameof(Check), Check.Instance, _backoff.Delay);
         });
-        Receive<SavedPeerFailed>(m => _knownPeers = _knownPeers.RecordFailure(m.Peer));
+        Receive<SavedPeerFailed>(m => _knownPeers = _knownPeers.RecordFailure(m.Peer, m.Neighbors));
         Receive<PeerConnected>(m => OnConnected(m.Peer));
         Receive<PeerLost>(_ =>
         {
@@ -85,12 +85,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>
-    /// Returns whether a connected peer is worth saving. A peer that joins the network also connects to IPFS nodes, which are not. In circles mode, strangers
-    /// are not either.
-    /// </summary>
+    /// <summary>Returns whether a connected peer is worth saving. IPFS nodes are not, and in circles mode, strangers are not either.</summary>
     public static bool IsNeighbor(PeerRecord peer, PeerOptions options, IPeerDirectory directory) =>
-        (!options.JoinsNetwork || NeighborSwitch.RunsHyperspace(peer)) && MayDial(peer.Peer, options, directory);
+        NeighborSwitch.RunsHyperspace(peer) && MayDial(peer.Peer, options, directory);
 
     protected override void PreStart()
     {
@@ -157,8 +154,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     {
         var (self, connected) = (Self, _network.ConnectedPeers);
         var missing = _options.Bootstrap.Where(a => a.PeerId is not { } peer || !connected.Contains(peer)).Distinct().ToList();
+        var neighbors = GetNeighbors().Select(peer => peer.Peer).ToHashSet();
         var saved = _knownPeers
-            .GetPeersToDial(GetNeighbors().Select(peer => peer.Peer).ToHashSet())
+            .GetPeersToDial(neighbors)
             .Where(peer => MayDial(peer.Peer, _options, _directory))
             .Select(peer => peer with { Addresses = [.. peer.Addresses.Where(address => !missing.Contains(address.WithPeer(peer.Peer)))] })
             .Where(peer => peer.Addresses.Count > 0);
@@ -178,7 +176,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
             var isConnected = await TryDialAsync(token => _network.ConnectAsync(peer, token)).ConfigureAwait(false) is null;
             if (!isConnected)
             {
-                self.Tell(new SavedPeerFailed(peer.Peer));
+                self.Tell(new SavedPeerFailed(peer.Peer, neighbors));
             }
 
             return isConnected;
@@ -223,7 +221,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     private sealed record PeerLost;
 
-    private sealed record SavedPeerFailed(PeerId Peer);
+    private sealed record SavedPeerFailed(PeerId Peer, IReadOnlySet<PeerId> Neighbors);
 
     private sealed class Observer(IActorRef actor, bool redialsImmediately) : ISwitchObserver
     {

@@ -7,8 +7,7 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// The peers that this peer was recently connected to, newest first. The list is used to rejoin the network without a bootstrap peer, and holds at most
-/// <see cref="MaxPeers"/> entries. An entry is skipped after <see cref="MaxFailures"/> failed dials. Such an entry is removed only after a connection to some
-/// other peer succeeds. Until then, the failures may just mean that this machine is offline.
+/// <see cref="MaxPeers"/> entries. An entry is skipped after <see cref="MaxFailures"/> failed dials, and removed when another peer is reached.
 /// </summary>
 internal sealed record RecentPeers
 {
@@ -57,12 +56,9 @@ internal sealed record RecentPeers
     public IReadOnlyList<PeerAddresses> GetPeersToDial(IReadOnlySet<PeerId> connected) =>
         [.. Entries.Where(e => connected.Count == 0 || (!e.Reached && e.Failures < MaxFailures && !connected.Contains(e.Peer.Peer))).Select(e => e.Peer)];
 
-    /// <summary>Records a failed dial.</summary>
-    public RecentPeers RecordFailure(PeerId peer) =>
-        this with
-        {
-            Entries = Entries.ConvertAll(entry => entry.Peer.Peer == peer ? entry with { Failures = entry.Failures + 1 } : entry),
-        };
+    /// <summary>Records a failed dial. It does not count if no peer was connected when it started, because this machine may have been offline.</summary>
+    public RecentPeers RecordFailure(PeerId peer, IReadOnlySet<PeerId> connected) =>
+        connected.Count == 0 ? this : this with { Entries = Entries.ConvertAll(e => e.Peer.Peer == peer ? e with { Failures = e.Failures + 1 } : e) };
 
     /// <summary>
     /// Moves the connected peers to the front of the list and replaces their addresses. Peers whose dials failed too often are removed. If the list is then too

@@ -59,12 +59,22 @@ public class SavedPeersTests
         for (var i = 0; i < RecentPeers.MaxFailures; i++)
         {
             AssertSame([gone], peers.GetPeersToDial(OneConnection));
-            peers = peers.RecordFailure(gone.Peer);
+            peers = peers.RecordFailure(gone.Peer, OneConnection);
         }
 
         Assert.Empty(peers.GetPeersToDial(OneConnection));
         AssertSame([gone], peers.RecordConnected([]).Peers);
         AssertSame([other], peers.RecordConnected([other]).Peers);
+    }
+
+    [Fact]
+    public void Saved_peers_survive_a_time_without_network()
+    {
+        var (saved, first) = (Peer(1), Peer(2));
+        var peers = Enumerable
+            .Range(0, RecentPeers.MaxFailures)
+            .Aggregate(RecentPeers.Parse(ToLine(saved)), (p, _) => p.RecordFailure(saved.Peer, NoConnections));
+        AssertSame([first, saved], peers.RecordConnected([first]).Peers);
     }
 
     [Fact]
@@ -82,7 +92,9 @@ public class SavedPeersTests
         var (a, b) = (Peer(1), Peer(2));
         var peers = Enumerable
             .Range(0, 2 * RecentPeers.MaxFailures)
-            .Aggregate(RecentPeers.Parse($"{ToLine(a)}\n{ToLine(b)}").RecordConnected([a]), (p, _) => p.RecordFailure(a.Peer).RecordFailure(b.Peer));
+            .Aggregate(RecentPeers.Parse($"{ToLine(a)}\n{ToLine(b)}").RecordConnected([a]), (p, _) =>
+                p.RecordFailure(a.Peer, OneConnection).RecordFailure(b.Peer, OneConnection)
+            );
         Assert.Empty(peers.GetPeersToDial(OneConnection));
         AssertSame([a, b], peers.GetPeersToDial(NoConnections));
     }
@@ -131,6 +143,7 @@ public class SavedPeersTests
     [Theory]
     [InlineData(NetworkMode.Public, RpcService.ProtocolId, PeerRelation.Stranger, true)]
     [InlineData(NetworkMode.Public, RendezvousOptions.DhtProtocol, PeerRelation.Stranger, false)]
+    [InlineData(NetworkMode.Off, RendezvousOptions.DhtProtocol, PeerRelation.Stranger, false)]
     [InlineData(NetworkMode.Circles, RpcService.ProtocolId, PeerRelation.Stranger, false)]
     [InlineData(NetworkMode.Circles, RpcService.ProtocolId, PeerRelation.Member, true)]
     public void Ipfs_nodes_are_not_saved_and_neither_are_strangers_in_circles_mode(NetworkMode mode, string protocol, PeerRelation relation, bool isSaved)
