@@ -53,6 +53,7 @@ public sealed class NetworkConsentTests : IDisposable
         }
 
         var second = _directory.CreateSubdirectory("second").FullName;
+        new NetworkConsent(second).Initialize();
         ClusterKeys.Read(Data).WriteTo(second);
         Assert.Equal(expected, new NetworkConsent(second).ReadDefault().Text);
     }

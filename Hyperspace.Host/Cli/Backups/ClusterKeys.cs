@@ -92,6 +92,12 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
             );
         }
 
+        // A start before the import saves the mode of a new directory, which must not make a peer join whose owner never opted in.
+        if (Directory.Exists(dataDirectory))
+        {
+            File.Delete(Path.Combine(dataDirectory, HostFiles.NetworkMode));
+        }
+
         // Without this marker file, the directory could start a second instance of the peer with separate journals. If the export has a marker with the
         // database address, that marker overwrites this one below.
         PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName), "the database of its other processes"u8);
