@@ -5,7 +5,7 @@ namespace Hyperspace.Libp2p.Rendezvous;
 /// <summary>The state of the switch on which the planner decides.</summary>
 /// <param name="Servers">The number of DHT servers with an outbound connection.</param>
 /// <param name="Neighbors">The connected peers that reported the neighbor protocol, including those on a limited relay connection.</param>
-/// <param name="DialedNeighbors">The number of neighbors with an outbound connection.</param>
+/// <param name="DialedNeighbors">The number of neighbors outside the LAN with an outbound connection.</param>
 /// <param name="Addresses">The addresses to announce.</param>
 internal sealed record RendezvousView(int Servers, IReadOnlySet<PeerId> Neighbors, int DialedNeighbors, IReadOnlyList<Multiaddr> Addresses)
 {

@@ -205,7 +205,9 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
             if (protocols.Contains(_options.NeighborProtocol))
             {
                 neighbors.Add(peer);
-                dialedNeighbors += dialed;
+
+                // The peers of a large LAN would otherwise satisfy each other and never look for the rest of the network.
+                dialedNeighbors += _switch.GetDistance(peer) == AddressScope.Private ? 0 : dialed;
             }
             else if ((isServer || isRelay) && connections.Count > 0)
             {
