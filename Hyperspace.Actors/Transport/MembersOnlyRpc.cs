@@ -4,13 +4,16 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Rejects the calls of strangers in the <c>circles</c> network mode, except the calls with which a peer proves its membership.</summary>
+/// <summary>
+/// Rejects the calls of strangers in the <c>circles</c> network mode. A stranger can still prove its membership, and query and close a channel that it opened
+/// earlier, so that a removed member or a former customer gets its deposit back.
+/// </summary>
 internal sealed class MembersOnlyRpc(IRpc inner, Func<PeerId, bool> isAdmitted) : IRpc
 {
     public void Handle(string method, RpcHandler handler) =>
         inner.Handle(
             method,
-            method is RpcMethods.CircleJoin or RpcMethods.CircleLog
+            method is RpcMethods.CircleJoin or RpcMethods.CircleLog or RpcMethods.ChannelStatus or RpcMethods.ChannelClose
                 ? handler
                 : (call, cancellationToken) =>
                     isAdmitted(call.Caller)

@@ -63,13 +63,7 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
     public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer, bool runOnLimited) =>
         network.Handle(
             protocol,
-            !IsRestricted(protocol)
-                ? handler
-                : async (stream, cancellationToken) =>
-                {
-                    await WaitForAdmissionAsync(stream.RemotePeer, cancellationToken).ConfigureAwait(false);
-                    await handler(stream, cancellationToken).ConfigureAwait(false);
-                },
+            IsRestricted(protocol) ? (stream, cancellationToken) => ServeWhileAdmittedAsync(handler, stream, cancellationToken) : handler,
             maxInboundPerPeer,
             runOnLimited
         );
@@ -127,14 +121,19 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
     // Before Identify completes, a peer at a public address is probably an IPFS node, and a nearby peer is probably a neighbor.
     private bool IsNearby(PeerId peer) => network.GetRemoteAddress(peer) is { } address && !PublicAddress.IsPublic(address);
 
-    private async Task WaitForAdmissionAsync(PeerId peer, CancellationToken cancellationToken)
+    private async Task ServeWhileAdmittedAsync(StreamHandler handler, IPeerStream stream, CancellationToken cancellationToken)
     {
         var admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         void Check()
         {
-            if (IsAdmitted(peer))
+            if (IsAdmitted(stream.RemotePeer))
             {
                 admitted.TrySetResult();
+            }
+            else if (admitted.Task.IsCompleted)
+            {
+                // Gossip and DHT streams can stay open as long as the connection, so they would outlive a removal.
+                stream.Reset();
             }
         }
 
@@ -143,10 +142,14 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
         {
             Check();
             await admitted.Task.WaitAsync(AdmissionTimeout, time, cancellationToken).ConfigureAwait(false);
+
+            // A removal may have raced with the admission.
+            Check();
+            await handler(stream, cancellationToken).ConfigureAwait(false);
         }
-        catch (TimeoutException)
+        catch (TimeoutException) when (!admitted.Task.IsCompleted)
         {
-            throw NotAMember(peer);
+            throw NotAMember(stream.RemotePeer);
         }
         finally
         {

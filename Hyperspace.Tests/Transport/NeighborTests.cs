@@ -1,8 +1,12 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.PubSub;
@@ -60,6 +64,75 @@ public sealed class NeighborTests
         Assert.Equal([PeerId.Parse(guest.Id)], host.Get<ISwitch>().ConnectedPeers);
         await AssertGossipAsync(host, guest);
         await AssertGossipAsync(guest, host);
+    }
+
+    [Fact]
+    public async Task Removed_member_loses_its_open_streams_but_can_still_close_its_channel()
+    {
+        const string Protocol = "/test/hold/1.0.0";
+        await using var host = new CirclePeer("host") { Network = NetworkMode.Circles };
+        await host.StartAsync();
+        await using var guest = await CirclePeer.StartAsync("guest");
+        var (hostId, rpc, buffer) = (PeerId.Parse(host.Id), guest.Get<IRpc>(), new byte[1]);
+        host.Get<ISwitch>()
+            .Handle(Protocol, async (held, token) =>
+            {
+                await held.WriteAsync(new byte[1], token);
+                _ = await held.ReadAsync(new byte[1], token);
+            });
+        await TestCircles.CreateAsync([host.Api, guest.Api]);
+        await using var stream = await guest.Get<ISwitch>().OpenStreamAsync(hostId, [Protocol]);
+        Assert.Equal(1, await stream.ReadAsync(buffer));
+
+        await host.CallAsync("circle.remove", new { name = TestCircles.Name, peerId = guest.Id });
+
+        await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(buffer).AsTask().WaitAsync(Deadline));
+        var query = new ChannelQuery { ChannelId = ByteString.CopyFrom(new byte[32]) };
+        Assert.False(ChannelStanding.Parser.ParseFrom((await rpc.CallUnaryAsync(hostId, RpcMethods.ChannelStatus, query.ToByteArray(), Deadline)).Span).Known);
+        Assert.Equal(RpcStatus.InvalidArgument, await CallWithoutPayloadAsync(RpcMethods.ChannelClose));
+        Assert.Equal(RpcStatus.PermissionDenied, await CallWithoutPayloadAsync(RpcMethods.ChannelOpen));
+
+        async Task<RpcStatus> CallWithoutPayloadAsync(string method) =>
+            (await Assert.ThrowsAsync<RpcException>(() => rpc.CallUnaryAsync(hostId, method, default, Deadline))).Status;
+    }
+
+    [Fact]
+    public async Task Circles_mode_advertises_a_public_tool_to_members_but_not_in_gossip_or_the_dht()
+    {
+        await using var host = new CirclePeer("host") { Network = NetworkMode.Circles };
+        await host.StartAsync();
+        await using var member = await CirclePeer.StartAsync("member");
+        await TestCircles.CreateAsync([host.Api, member.Api]);
+        await AssertGossipAsync(host, member);
+
+        var agent = new { name = "quokka", description = "Feeds." };
+        await host.CallAsync("bridge.announceA2AAgent", new { agentCard = agent, audience = "public" });
+
+        await Eventually.PollAsync(
+            () => member.CallAsync("tool.discover", new { query = agent.name, timeoutMs = 100 }),
+            found => found.ToJsonString().Contains("\"tier\":\"circle\"", StringComparison.Ordinal)
+        );
+        Assert.Null(await member.Get<IContentRouting>().GetValueAsync(CapabilityRecords.GetDhtKey(PeerId.Parse(host.Id))));
+        Assert.DoesNotContain(member.Wiretap.Read(), s => s.Protocol != RpcService.ProtocolId && s.Content.Contains(agent.name, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Member_in_circles_mode_accepts_a_peer_that_was_admitted_while_it_was_offline()
+    {
+        await using var admin = await CirclePeer.StartAsync("admin");
+        await using var absent = new CirclePeer("absent") { Network = NetworkMode.Circles };
+        await using var newcomer = new CirclePeer("newcomer") { Network = NetworkMode.Circles };
+        await Task.WhenAll(absent.StartAsync(), newcomer.StartAsync());
+        await TestCircles.CreateAsync([admin.Api, absent.Api]);
+        await absent.StopAsync();
+        await TestCircles.JoinAsync(admin.Api, newcomer.Api);
+        await admin.StopAsync();
+        await absent.StartAsync();
+
+        await newcomer.ConnectAsync(absent);
+
+        await Eventually.TrueAsync(() => absent.Get<ISwitch>().ConnectedPeers.Contains(PeerId.Parse(newcomer.Id)));
+        await AssertGossipAsync(newcomer, absent);
     }
 
     private static async Task AssertGossipAsync(CirclePeer from, CirclePeer to)

@@ -23,6 +23,12 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
     private ToolRegistryState? _of;
     private string _addresses = "";
 
+    /// <summary>
+    /// Whether the public record goes into gossip and the DHT. In circles mode it does not, because a member in public mode would forward it to strangers. The
+    /// circle records then list the public capabilities too.
+    /// </summary>
+    public bool IsBroadcast => peer.Options.Network != NetworkMode.Circles;
+
     /// <summary>Returns this peer's public capability record, signing a new one if necessary.</summary>
     public SignedEnvelope Current()
     {
@@ -72,10 +78,12 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
         }
     }
 
-    /// <summary>Returns the tools that have exactly the given audience. The result is empty unless this peer runs with <c>--profile full</c>.</summary>
-    public IEnumerable<ToolDefinition> Offered(Audience audience) => State.Tools.Values.Select(t => t.Definition).Where(t => t.Audience == audience);
+    /// <summary>Returns the tools in the record for an audience. The result is empty unless this peer runs with <c>--profile full</c>.</summary>
+    public IEnumerable<ToolDefinition> Offered(Audience audience) => State.Tools.Values.Select(t => t.Definition).Where(t => IsListed(t.Audience, audience));
 
     private ToolRegistryState State => peer.Options.Profile == PeerProfile.Full ? catalog.State : ToolRegistryState.Empty;
+
+    private bool IsListed(Audience capability, Audience record) => capability == record || (capability.IsPublic && !IsBroadcast);
 
     private CapabilityRecord Build(Audience audience) =>
         CapabilityRecords.Build(
@@ -83,7 +91,7 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
             peer.Options,
             Addresses,
             Offered(audience),
-            State.Described.Values.Where(described => described.Audience == audience),
+            State.Described.Values.Where(described => IsListed(described.Audience, audience)),
             sequence: 0
         );
 

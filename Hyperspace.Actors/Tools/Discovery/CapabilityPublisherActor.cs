@@ -81,9 +81,13 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 
     private void Gossip()
     {
-        var record = _own.Current().Bytes.ToArray();
-        _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesFor(_peer.Identity.PeerId.ToString()), record));
-        _gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, record));
+        if (_own.IsBroadcast)
+        {
+            var record = _own.Current().Bytes.ToArray();
+            _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesFor(_peer.Identity.PeerId.ToString()), record));
+            _gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, record));
+        }
+
         foreach (var update in _own.TakeCircleUpdates())
         {
             _ = _circles.PublishAsync(update);
@@ -92,6 +96,11 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 
     private void Route()
     {
+        if (!_own.IsBroadcast)
+        {
+            return;
+        }
+
         if (_routing)
         {
             _routeAgain = true;

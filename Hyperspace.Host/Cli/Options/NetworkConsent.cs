@@ -80,7 +80,7 @@ internal sealed class NetworkConsent(string dataDirectory)
             NetworkMode.Circles =>
             [
                 "This peer uses the public network to reach your circles. The IPFS DHT stores its peer ID and relays under a key that members derive.",
-                "DHT servers, relays, callers and your LAN see your IP address and peer ID. Only the members of your circles are served.",
+                "DHT servers, relays, callers and your LAN see your IP address. Only members are served, but they can forward your ratings and run outlines.",
                 $"To stay out, start with --network off or run 'hyperspace network off{_dataOption}'.",
             ],
             _ => [OptInHint],
