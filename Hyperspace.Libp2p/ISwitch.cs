@@ -87,6 +87,10 @@ public interface ISwitch
     /// <exception cref="IOException">The connection failed, or the remote peer's id does not match the address.</exception>
     Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default);
 
+    /// <summary>Dials like <see cref="DialAsync"/>, but without trusting a host name that may have come from a remote peer.</summary>
+    /// <exception cref="IOException">The connection failed, or the remote peer's id does not match the address.</exception>
+    Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken) => DialAsync(address, cancellationToken);
+
     /// <summary>
     /// Opens a stream and negotiates the first of <paramref name="protocols"/> that the peer supports. Dials the peer's known addresses if there is no
     /// connection.

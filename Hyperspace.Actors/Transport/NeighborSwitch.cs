@@ -72,6 +72,8 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
 
     public Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default) => network.DialAsync(address, cancellationToken);
 
+    public Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken) => network.DialLearnedAsync(address, cancellationToken);
+
     public Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, CancellationToken cancellationToken = default) =>
         OpenStreamAsync(peer, protocols, runOnLimited: false, cancellationToken);
 

@@ -8,9 +8,6 @@ namespace Hyperspace.Fuzz;
 /// <summary>Fuzzes the two DCUtR messages that a responder reads, and the addresses that it would dial.</summary>
 internal static class HolePunchTarget
 {
-    private static readonly IPAddress Router = IPAddress.Parse("11.1.0.2");
-    private static readonly IPNetwork Lan = IPNetwork.Parse("192.168.1.0/24");
-
     public static FuzzTarget Create() =>
         new("dcutr", Run, Seeds)
         {
@@ -32,16 +29,12 @@ internal static class HolePunchTarget
     {
         var stream = new ByteStream(input.ToArray(), 100);
         var remote = HolePunchMessages.ReadAsync(stream, PunchMessageType.Connect, default).GetCompletedResult();
-        var targets = HolePunchMessages.SelectTargets(remote, [Router], PublicAddress.IsPublic, Lan.Contains);
+        var targets = HolePunchMessages.SelectTargets(remote, PublicAddress.IsPublic);
         Invariant.Assert(
             targets.Count <= HolePunchLimits.MaxAddresses && targets.Distinct().Count() == targets.Count,
             "The targets exceed the limit or contain a duplicate."
         );
-        var isNeighbour = remote.Any(e => e.Address.Equals(Router));
-        Invariant.Assert(
-            targets.All(e => e.Port != 0 && (PublicAddress.IsPublic(e.Address) || (isNeighbour && Lan.Contains(e.Address)))),
-            "A private address of a distant peer would be dialed."
-        );
+        Invariant.Assert(targets.All(e => e.Port != 0 && PublicAddress.IsPublic(e.Address)), "A private address of a distant peer would be dialed.");
         var encoded = new ByteStream(HolePunchMessages.Encode(PunchMessageType.Connect, targets), 100);
         Invariant.Assert(
             HolePunchMessages.ReadAsync(encoded, PunchMessageType.Connect, default).GetCompletedResult().SequenceEqual(targets),

@@ -63,7 +63,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         _requests = new BackgroundTasks(_logger);
         (_ipv4, _ipv6) = (new ReachabilityTracker(_options), new ReachabilityTracker(_options));
         peers.ConnectionIdentified += OnConnectionIdentified;
-        peers.Dialing += OnDialing;
+        peers.Connecting += OnConnecting;
         peers.ListenAddressesChanged += Wake;
         peers.ExternalAddressesChanged += Wake;
         peers.NetworkChanged += OnNetworkChanged;
@@ -119,7 +119,7 @@ public sealed class AutoNatClient : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _switch.ConnectionIdentified -= OnConnectionIdentified;
-        _switch.Dialing -= OnDialing;
+        _switch.Connecting -= OnConnecting;
         _switch.ListenAddressesChanged -= Wake;
         _switch.ExternalAddressesChanged -= Wake;
         _switch.NetworkChanged -= OnNetworkChanged;
@@ -291,10 +291,10 @@ public sealed class AutoNatClient : IAsyncDisposable
         Wake();
     }
 
-    // Even a dial that fails opens this peer's router or firewall for that host.
-    private void OnDialing(Multiaddr address)
+    // Even a dial or hole punch that fails opens this peer's router or firewall for that host.
+    private void OnConnecting(IPAddress ip)
     {
-        if (IpGroup.From(address) is { } host && PublicAddress.IsPublic(host))
+        if (IpGroup.From(ip) is var host && PublicAddress.IsPublic(host))
         {
             lock (_gate)
             {

@@ -121,8 +121,7 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
     /// <param name="now">The current time.</param>
     public void RecordInbound(IPAddress remote, Multiaddr dialed, DateTimeOffset now)
     {
-        var ip = IpGroup.GetIpAddress(dialed);
-        if (State.Verdict != Reachability.Public && IsOutside(remote) && Candidates.Any(own => IpGroup.GetIpAddress(own)!.Equals(ip)))
+        if (State.Verdict != Reachability.Public && IsOutside(remote) && Candidates.Any(own => WithoutPort(own).SequenceEqual(WithoutPort(dialed))))
         {
             if (State.Verdict == Reachability.Private)
             {
@@ -133,6 +132,9 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
             Vote(GetNetwork(remote), dialed, now, conclusive: true);
         }
     }
+
+    private static IEnumerable<Multiaddr.Component> WithoutPort(Multiaddr address) =>
+        address.Components.Select(component => component.Protocol == "tcp" ? component with { Value = null } : component);
 
     private static string GetPrefix(IPAddress ip, int ipv6Bytes) =>
         Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? 2 : ipv6Bytes));

@@ -114,7 +114,7 @@ public sealed partial class GossipSubService
     {
         try
         {
-            await _network.DialAsync(address, cancellationToken).ConfigureAwait(false);
+            await _network.DialLearnedAsync(address, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)

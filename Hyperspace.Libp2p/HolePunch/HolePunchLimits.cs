@@ -24,6 +24,9 @@ public static class HolePunchLimits
     /// <summary>The maximum number of addresses that are sent in a message, and dialed per attempt.</summary>
     public const int MaxAddresses = 8;
 
+    /// <summary>The maximum number of dials per minute to one IP address (IPv6: one /64).</summary>
+    public const int DialsPerMinutePerHost = 30;
+
     /// <summary>The maximum number of concurrent dials for all hole punches.</summary>
     public const int MaxDials = 128;
 

@@ -48,29 +48,9 @@ internal static class HolePunchMessages
             : throw new HolePunchException($"Invalid DCUtR message: the type is {message.Type}; expected {(int)expected} ({expected}).");
     }
 
-    /// <summary>
-    /// Returns the remote peer's endpoints that may be dialed. Private endpoints qualify only if the peer names this peer's external IP address as its own.
-    /// That claim cannot be verified, so they must also be on a network that this machine is attached to.
-    /// </summary>
-    /// <param name="remote">The endpoints in the remote peer's message.</param>
-    /// <param name="routers">The external IP addresses of this peer's routers.</param>
-    /// <param name="isPublic">Returns whether an address is public.</param>
-    /// <param name="isOnLink">Returns whether an address is on one of this machine's local networks.</param>
-    public static IReadOnlyList<IPEndPoint> SelectTargets(
-        IReadOnlyList<IPEndPoint> remote,
-        IReadOnlyList<IPAddress> routers,
-        Func<IPAddress, bool> isPublic,
-        Func<IPAddress, bool> isOnLink
-    )
-    {
-        var sharesRouter = remote.Any(e => routers.Contains(e.Address));
-        return
-        [
-            .. remote
-                .Where(e => isPublic(e.Address) || (sharesRouter && !IPAddress.IsLoopback(e.Address) && isOnLink(e.Address)))
-                .Take(HolePunchLimits.MaxAddresses),
-        ];
-    }
+    /// <summary>Returns the remote peer's endpoints that may be dialed. A relayed peer cannot prove that it is nearby, so only public ones qualify.</summary>
+    public static IReadOnlyList<IPEndPoint> SelectTargets(IReadOnlyList<IPEndPoint> remote, Func<IPAddress, bool> isPublic) =>
+        [.. remote.Where(e => isPublic(e.Address)).Take(HolePunchLimits.MaxAddresses)];
 
     private static IPEndPoint? ParseEndpoint(ByteString bytes)
     {

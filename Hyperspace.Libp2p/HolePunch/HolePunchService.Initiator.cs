@@ -126,7 +126,7 @@ public sealed partial class HolePunchService
         await stream.WriteAsync(HolePunchMessages.Encode(PunchMessageType.Connect, local), timeout.Token).ConfigureAwait(false);
         var remote = await HolePunchMessages.ReadAsync(stream, PunchMessageType.Connect, timeout.Token).ConfigureAwait(false);
         var oneWay = _time.GetElapsedTime(sentAt) / 2;
-        session.Targets = SelectTargets(remote);
+        session.Targets = HolePunchMessages.SelectTargets(remote, _switch.IsPublic);
         await stream.WriteAsync(HolePunchMessages.Encode(PunchMessageType.Sync, []), timeout.Token).ConfigureAwait(false);
         await Task.Delay(oneWay < MaxSyncDelay ? oneWay : MaxSyncDelay, _time, _stopped).ConfigureAwait(false);
     }

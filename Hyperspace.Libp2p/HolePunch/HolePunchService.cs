@@ -26,6 +26,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
     private readonly Dictionary<PeerId, PunchSession> _sessions = [];
     private readonly KeyedRateLimiter<PeerId> _attemptsPerPeer = new(HolePunchLimits.AttemptsPerMinutePerPeer, 2 * HolePunchLimits.AttemptsPerMinute);
     private readonly KeyedRateLimiter<bool> _attempts = new(HolePunchLimits.AttemptsPerMinute, maxKeys: 1);
+    private readonly KeyedRateLimiter<IPAddress> _dialsPerHost = new(HolePunchLimits.DialsPerMinutePerHost, 2 * HolePunchLimits.AttemptsPerMinute);
     private TaskCompletionSource _addressesChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _dials;
 
@@ -83,11 +84,8 @@ public sealed partial class HolePunchService : IAsyncDisposable
         try
         {
             var local = await GetOwnEndpointsAsync(timeout.Token).ConfigureAwait(false);
-            var routers = GetRouters();
-            var lan = remote.Any(e => routers.Contains(e.Address)) ? GetListenEndpoints().Where(e => !IPAddress.IsLoopback(e.Address)) : [];
-            session.Targets = SelectTargets(remote);
-            var reply = HolePunchMessages.Encode(PunchMessageType.Connect, local.Union(lan).Take(HolePunchLimits.MaxAddresses));
-            await stream.WriteAsync(reply, timeout.Token).ConfigureAwait(false);
+            session.Targets = HolePunchMessages.SelectTargets(remote, _switch.IsPublic);
+            await stream.WriteAsync(HolePunchMessages.Encode(PunchMessageType.Connect, local), timeout.Token).ConfigureAwait(false);
             await HolePunchMessages.ReadAsync(stream, PunchMessageType.Sync, timeout.Token).ConfigureAwait(false);
         }
         catch (IOException e)
@@ -164,9 +162,18 @@ public sealed partial class HolePunchService : IAsyncDisposable
 
     private void StartDials(PunchSession session)
     {
-        foreach (var target in session.Targets)
+        foreach (var target in session.Targets.Where(TryStartDial))
         {
             _tasks.Run(() => DialAsync(session, target));
+        }
+    }
+
+    /// <summary>Returns whether a target may be dialed now. The remote peer chooses the target, which may be a third party.</summary>
+    internal bool TryStartDial(IPEndPoint target)
+    {
+        lock (_gate)
+        {
+            return _dialsPerHost.TryTake(IpGroup.From(target.Address), _time.GetUtcNow());
         }
     }
 
@@ -178,12 +185,6 @@ public sealed partial class HolePunchService : IAsyncDisposable
             if (Interlocked.Increment(ref _dials) > HolePunchLimits.MaxDials)
             {
                 throw new IOException($"The maximum of {HolePunchLimits.MaxDials} concurrent hole punch dials was reached.");
-            }
-
-            if (!_switch.IsPublic(target.Address))
-            {
-                await _switch.DialLocalAsync(target, session.Peer, _stopped).ConfigureAwait(false);
-                return;
             }
 
             // Only connecting is canceled with the session. If each peer canceled all but its first handshake, they could keep different connections.
@@ -256,9 +257,4 @@ public sealed partial class HolePunchService : IAsyncDisposable
         ];
 
     private IEnumerable<IPEndPoint> GetListenEndpoints() => _switch.ListenAddresses.Select(TcpSockets.ToEndpoint).OfType<IPEndPoint>();
-
-    private IPAddress[] GetRouters() => [.. _switch.ExternalAddresses.Where(a => a.Nat != NatType.None).Select(a => a.Ip)];
-
-    private IReadOnlyList<IPEndPoint> SelectTargets(IReadOnlyList<IPEndPoint> remote) =>
-        HolePunchMessages.SelectTargets(remote, GetRouters(), _switch.IsPublic, LocalAddresses.IsOnLink);
 }

@@ -51,6 +51,9 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     /// <summary>Whether the address goes through a relay.</summary>
     public bool IsRelayed => Components.Any(c => c.Protocol == "p2p-circuit");
 
+    /// <summary>Whether the address is longer than any real one, so that appending peer ids could exceed <see cref="MaxLength"/>.</summary>
+    internal bool IsOversized => _bytes.Length > MaxLength / 2;
+
     /// <summary>Returns the value of the last component with the given protocol, or null if there is none.</summary>
     public string? GetValue(string protocol)
     {

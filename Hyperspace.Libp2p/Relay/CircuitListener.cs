@@ -12,6 +12,9 @@ namespace Hyperspace.Libp2p.Relay;
 /// </summary>
 internal sealed class CircuitListener : ITransportListener
 {
+    // Each change is sent to every connected peer and to the DHT, and the relay decides how often the reservation is refreshed.
+    private static readonly TimeSpan MinAddressLifetime = TimeSpan.FromMinutes(5);
+
     private readonly Channel<RawConnection> _circuits = Channel.CreateBounded<RawConnection>(RelayServiceLimits.MaxWaitingCircuits);
     private readonly PeerConnection _relay;
     private readonly Multiaddr? _dialed;
@@ -21,6 +24,7 @@ internal sealed class CircuitListener : ITransportListener
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _end;
     private Task _refreshLoop = Task.CompletedTask;
+    private long _addressesChangedAt;
     private int _disposed;
 
     /// <param name="relay">The connection to the relay.</param>
@@ -132,9 +136,9 @@ internal sealed class CircuitListener : ITransportListener
         Reservation = reservation;
         var reported = _relay.Inbound ? reservation.Addresses : reservation.Addresses.Append(_relay.RemoteAddress.WithPeer(_relay.RemotePeer));
         Multiaddr[] addresses = [.. RelayAddresses.Select(_dialed, reported).Select(a => Multiaddr.Parse($"{a}/p2p-circuit"))];
-        if (!addresses.SequenceEqual(Addresses))
+        if (!addresses.SequenceEqual(Addresses) && (Addresses.Count == 0 || _time.GetElapsedTime(_addressesChangedAt) >= MinAddressLifetime))
         {
-            Addresses = addresses;
+            (Addresses, _addressesChangedAt) = (addresses, _time.GetTimestamp());
             _onAddressesChanged();
         }
     }

@@ -3,7 +3,8 @@ namespace Hyperspace.Libp2p.Relay;
 /// <summary>A circuit through a relay.</summary>
 /// <param name="Source">The peer that requested the circuit.</param>
 /// <param name="Target">The destination peer, which holds the reservation.</param>
-internal sealed record Circuit(PeerId Source, PeerId Target);
+/// <param name="Ip">The source's IP address. An IPv6 address is truncated to its /64.</param>
+internal sealed record Circuit(PeerId Source, PeerId Target, string Ip);
 
 /// <summary>
 /// Tracks a relay's reservations and circuits, and decides whether the limits allow new ones (libp2p/specs relay/circuit-v2). <see cref="RelayService"/> acts
@@ -16,6 +17,8 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
     private readonly Dictionary<PeerId, (string Ip, DateTimeOffset Expires)> _reservations = [];
     private readonly Dictionary<PeerId, int> _circuitsFrom = [];
     private readonly Dictionary<PeerId, int> _circuitsTo = [];
+    private readonly Dictionary<string, int> _circuitsFromIp = [];
+    private readonly Dictionary<(string Ip, PeerId Target), int> _circuitsFromIpTo = [];
     private readonly KeyedRateLimiter<string> _rateLimiter = new(options.RequestsPerMinutePerIp, MaxRateKeys);
 
     /// <summary>The number of open circuits.</summary>
@@ -92,10 +95,25 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
             return RelayStatus.ResourceLimitExceeded;
         }
 
+        // Circuits within the budget never expire, so one host with many peer ids must not hold all of them, or all of those to one peer.
+        if (
+            !fromMember
+            && options.DailyBudget > 0
+            && (
+                _circuitsFromIp.GetValueOrDefault(ip) * RelayServiceLimits.BudgetShares >= options.MaxCircuits
+                || _circuitsFromIpTo.GetValueOrDefault((ip, target)) * 2 >= maxToTarget
+            )
+        )
+        {
+            return RelayStatus.ResourceLimitExceeded;
+        }
+
         CircuitCount++;
+        _circuitsFromIp[ip] = _circuitsFromIp.GetValueOrDefault(ip) + 1;
+        _circuitsFromIpTo[(ip, target)] = _circuitsFromIpTo.GetValueOrDefault((ip, target)) + 1;
         _circuitsFrom[source] = _circuitsFrom.GetValueOrDefault(source) + 1;
         _circuitsTo[target] = _circuitsTo.GetValueOrDefault(target) + 1;
-        circuit = new Circuit(source, target);
+        circuit = new Circuit(source, target, ip);
         return RelayStatus.Ok;
     }
 
@@ -105,16 +123,19 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
         CircuitCount--;
         Decrement(_circuitsFrom, circuit.Source);
         Decrement(_circuitsTo, circuit.Target);
+        Decrement(_circuitsFromIp, circuit.Ip);
+        Decrement(_circuitsFromIpTo, (circuit.Ip, circuit.Target));
     }
 
     /// <summary>Removes a peer's reservation after its last connection closes.</summary>
     public void RemoveReservation(PeerId peer) => _reservations.Remove(peer);
 
-    private static void Decrement(Dictionary<PeerId, int> counts, PeerId peer)
+    private static void Decrement<TKey>(Dictionary<TKey, int> counts, TKey key)
+        where TKey : notnull
     {
-        if (--counts[peer] == 0)
+        if (--counts[key] == 0)
         {
-            counts.Remove(peer);
+            counts.Remove(key);
         }
     }
 

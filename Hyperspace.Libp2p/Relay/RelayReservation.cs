@@ -59,7 +59,7 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
             [
                 .. RelayMessages
                     .ParseAddresses(reservation.Addrs)
-                    .Where(a => !a.IsRelayed && (a.PeerId is null || a.PeerId == relay))
+                    .Where(a => a is { IsRelayed: false, IsOversized: false } && (a.PeerId is null || a.PeerId == relay))
                     .Select(a => a.WithPeer(relay))
                     .Distinct(),
             ],

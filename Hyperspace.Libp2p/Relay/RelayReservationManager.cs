@@ -159,9 +159,9 @@ public sealed class RelayReservationManager : IAsyncDisposable
     {
         var (now, wanted) = (_time.GetUtcNow(), Volatile.Read(ref _wanted));
 
-        // Other peers know the addresses of the older reservations.
+        // Other peers know the addresses of the older reservations. Relays that this peer dialed come next, because anybody can connect to it.
         var candidates = _entries
-            .Values.OrderBy(e => (e.Attempt?.StartedAt ?? now, e.Order))
+            .Values.OrderBy(e => (e.Attempt?.StartedAt ?? now, !_switch.HasDialed(e.Relay), e.Order))
             .Select(e => Describe(e, now, wanted))
             .OfType<RelayCandidate>()
             .ToDictionary(c => c.Relay);

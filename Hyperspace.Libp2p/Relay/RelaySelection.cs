@@ -48,7 +48,7 @@ internal static class RelaySelection
     /// <summary>
     /// Returns every configured relay, and further relays in order of rank until <paramref name="wanted"/> are selected and one of them has an IPv4 address.
     /// Within a rank, an existing reservation wins, and then the order of <paramref name="candidates"/>. Relays on the same host fail together, so only one
-    /// of them is selected.
+    /// of them is selected. Any stranger can claim <see cref="RelayRank.Preferred"/> and then forward nothing, so only one such relay precedes the others.
     /// </summary>
     public static IReadOnlyList<PeerId> Select(IEnumerable<RelayCandidate> candidates, int wanted)
     {
@@ -59,7 +59,9 @@ internal static class RelaySelection
             return selected;
         }
 
-        foreach (var candidate in candidates.OrderBy(c => c.Rank).ThenBy(c => c.State))
+        var ordered = candidates.OrderBy(c => c.Rank).ThenBy(c => c.State).ToArray();
+        var surplus = ordered.Where(c => c.Rank == RelayRank.Preferred).Skip(1).ToHashSet();
+        foreach (var candidate in ordered.OrderBy(surplus.Contains))
         {
             var needed = counted.Count < wanted || (candidate.HasIPv4 && !counted.Exists(c => c.HasIPv4));
             if (candidate.Rank == RelayRank.Configured || (needed && (candidate.Host is null || !counted.Exists(c => candidate.Host.Equals(c.Host)))))

@@ -23,9 +23,6 @@ internal sealed class Dialer(
 {
     private readonly SemaphoreSlim _slots = new(options.MaxDials);
 
-    /// <summary>Raised before an address is dialed.</summary>
-    public event Action<Multiaddr>? Dialing;
-
     /// <summary>The backoff state of recently failed addresses. The switch clears a peer's backoff when it adds a connection to that peer.</summary>
     public DialBackoff Backoff { get; } =
         new(options.DialBackoff, options.MaxDialBackoff, options.MaxKnownPeers, options.TimeProvider, Random.Shared.NextDouble);
@@ -124,7 +121,6 @@ internal sealed class Dialer(
 
     private async Task<UpgradedConnection> AttemptAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
-        Dialing?.Invoke(address);
         var started = options.TimeProvider.GetTimestamp();
         try
         {

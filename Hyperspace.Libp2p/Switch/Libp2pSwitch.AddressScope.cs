@@ -23,7 +23,7 @@ public sealed partial class Libp2pSwitch
     public AddressScope GetDistance(PeerId peer) => GetConnections(peer).Select(GetDistance).DefaultIfEmpty(AddressScope.Public).Min();
 
     /// <inheritdoc/>
-    public bool IsUsable(Multiaddr address, AddressScope distance) => _hosts.GetScope(address) >= distance && IsDialable(address);
+    public bool IsUsable(Multiaddr address, AddressScope distance) => !address.IsOversized && _hosts.GetScope(address) >= distance && IsDialable(address);
 
     /// <inheritdoc/>
     public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) => AddAddresses(peer, addresses, NetworkScope);

@@ -1,3 +1,4 @@
+using System.Net;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
@@ -7,12 +8,8 @@ public sealed partial class Libp2pSwitch
 {
     private const string ConfirmedSource = "autonat";
 
-    /// <summary>Raised before an address is dialed. Handlers must not block.</summary>
-    internal event Action<Multiaddr>? Dialing
-    {
-        add => _dialer.Dialing += value;
-        remove => _dialer.Dialing -= value;
-    }
+    /// <summary>Raised before each dial or hole punch, with the resolved IP address. Handlers must not block.</summary>
+    internal event Action<IPAddress>? Connecting;
 
     /// <summary>
     /// Checks whether a peer is reachable at an address. Opens a new connection even if one already exists, authenticates the peer, and then closes the new

@@ -16,9 +16,10 @@ public sealed partial class Libp2pSwitch
         return DialLearnedAsync(address, cancellationToken);
     }
 
-    /// <summary>Dials like <see cref="DialAsync"/>, but without trusting a host name that may have come from a remote peer.</summary>
-    internal async Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public async Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(address);
         var expected = address.PeerId;
         var target = address.WithoutPeer();
         if (expected == LocalPeer)

@@ -21,11 +21,6 @@ public sealed partial class Libp2pSwitch
     internal async Task AddPunchedAsync(RawConnection raw, PeerId peer, bool isServer, CancellationToken cancellationToken) =>
         AddConnection(await _upgrader.UpgradeAsync(raw, inbound: isServer, peer, cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Dials a peer on the local network, even if a relayed connection exists.</summary>
-    /// <exception cref="IOException">The connection failed.</exception>
-    internal async Task DialLocalAsync(IPEndPoint remote, PeerId peer, CancellationToken cancellationToken) =>
-        AddDialedConnection(await _dialer.DialAsync(Multiaddr.FromTcp(remote), peer, cancellationToken).ConfigureAwait(false));
-
     private bool IsBehindRelay(PeerId peer) =>
         GetConnections(peer).Any(c => c.RemoteAddress.IsRelayed) || _store.Find(peer)?.Addresses.Any(a => a.IsRelayed) == true;
 }

@@ -44,8 +44,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         _options = options;
         _stopped = _stopping.Token;
         _hosts = new HostResolver(options.LookUpHost);
-        _tcp = new TcpTransport(options.IsPublic, _hosts);
-        _transports = [_tcp, new WebSocketTransport(_hosts, options.Proxy)];
+        _tcp = new TcpTransport(options.IsPublic, _hosts) { OnConnecting = ip => Connecting?.Invoke(ip) };
+        _transports = [_tcp, new WebSocketTransport(_hosts, options.Proxy, options.TimeProvider) { OnConnecting = _tcp.OnConnecting }];
         _logger = options.LoggerFactory.CreateLogger("Hyperspace.Libp2p.Switch");
         LocalPeer = options.KeyPair.PeerId;
         _connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);

@@ -42,6 +42,15 @@ internal sealed class HostResolver(Func<string, AddressFamily, CancellationToken
         }
     }
 
+    /// <summary>Returns an address's host name if only distant peers supplied it, and otherwise null.</summary>
+    public string? GetUntrustedName(Multiaddr address)
+    {
+        lock (_gate)
+        {
+            return GetName(address) is { } name && !_trusted.ContainsKey(name) ? name : null;
+        }
+    }
+
     /// <summary>Returns the IP addresses of a name that may be dialed.</summary>
     /// <exception cref="SocketException">The name could not be resolved.</exception>
     /// <exception cref="IOException">The name is invalid, or is not trusted and has no public address.</exception>

@@ -17,9 +17,6 @@ internal static class LocalAddresses
     /// <summary>The addresses of all active interfaces.</summary>
     public static IReadOnlyList<IPAddress> All => Current.Addresses;
 
-    /// <summary>Returns whether an address is in the subnet of an active interface.</summary>
-    public static bool IsOnLink(IPAddress ip) => Current.Subnets.Any(subnet => subnet.Contains(ip));
-
     private static Snapshot Current
     {
         get
@@ -42,8 +39,8 @@ internal static class LocalAddresses
             .Where(i => i.OperationalStatus == OperationalStatus.Up)
             .SelectMany(i => i.GetIPProperties().UnicastAddresses)
             .ToArray();
-        return new Snapshot(changes, [.. unicast.Select(a => a.Address)], [.. unicast.Select(a => new IPNetwork(a.Address, a.PrefixLength))]);
+        return new Snapshot(changes, [.. unicast.Select(a => a.Address)]);
     }
 
-    private sealed record Snapshot(int Changes, IReadOnlyList<IPAddress> Addresses, IReadOnlyList<IPNetwork> Subnets);
+    private sealed record Snapshot(int Changes, IReadOnlyList<IPAddress> Addresses);
 }

@@ -16,6 +16,9 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver 
     public TcpTransport()
         : this(PublicAddress.IsPublic, new HostResolver(Dns.GetHostAddressesAsync)) { }
 
+    /// <summary>Receives the resolved IP address before each dial or hole punch.</summary>
+    public Action<IPAddress>? OnConnecting { get; init; }
+
     /// <inheritdoc/>
     public bool CanDial(Multiaddr address) => address.WithoutPeer().Components.Count == 2 && TcpSockets.IsHostAndPort(address);
 
@@ -42,6 +45,7 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver 
         int? SelectPort(IPEndPoint remote)
         {
             dialed = remote;
+            OnConnecting?.Invoke(remote.Address);
             return fromListenPort && remote.AddressFamily == AddressFamily.InterNetwork && isPublic(remote.Address) ? GetSourcePort(remote) : null;
         }
     }
@@ -50,6 +54,7 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver 
     /// <exception cref="IOException">The connection failed, or another socket already uses this pair of ports.</exception>
     public async Task<RawConnection> PunchAsync(IPEndPoint remote, CancellationToken cancellationToken)
     {
+        OnConnecting?.Invoke(remote.Address);
         Socket? socket = null;
         try
         {

@@ -12,8 +12,15 @@ namespace Hyperspace.Libp2p.Transports;
 /// </summary>
 /// <param name="hosts">Resolves host names.</param>
 /// <param name="proxySettings">The proxy settings, or null for those of the environment.</param>
-internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySettings) : ITransport
+/// <param name="time">The time provider.</param>
+internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySettings, TimeProvider time) : ITransport
 {
+    // A network that allows only its proxy may drop DNS queries for outside names.
+    private static readonly TimeSpan NameCheckTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Receives the resolved IP address before each dial that does not use the proxy.</summary>
+    public Action<IPAddress>? OnConnecting { get; init; }
+
     /// <inheritdoc/>
     public bool CanDial(Multiaddr address) => TcpSockets.IsHostAndPort(address) && (IsPlain(address) || IsSecure(address));
 
@@ -25,12 +32,13 @@ internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySet
     {
         if (WebSocketProxy.Find(proxySettings, address) is { } proxy)
         {
+            await CheckProxiedNameAsync(address, cancellationToken).ConfigureAwait(false);
             var tunnel = await WebSocketProxy.ConnectAsync(proxy, address, IsSecure(address), cancellationToken).ConfigureAwait(false);
             return new RawConnection(tunnel, address.WithoutPeer());
         }
 
         var host = address.Components[0].Value!;
-        Stream stream = new NetworkStream(await TcpSockets.ConnectAsync(address, hosts, null, cancellationToken).ConfigureAwait(false), ownsSocket: true);
+        Stream stream = new NetworkStream(await TcpSockets.ConnectAsync(address, hosts, Report, cancellationToken).ConfigureAwait(false), ownsSocket: true);
         try
         {
             if (IsSecure(address))
@@ -72,6 +80,37 @@ internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySet
         from external in announced
         where !external.IsRelayed && PublicAddress.IsPublic(external) && external.Components[0].Protocol == listener.Components[0].Protocol
         select Multiaddr.Parse($"/{external.Components[0].Protocol}/{external.Components[0].Value}/tcp/{listener.Components[1].Value}/tls/ws");
+
+    /// <summary>Prevents a distant peer from directing the proxy to an internal host. The proxy resolves the name itself, so this check is partial.</summary>
+    private async Task CheckProxiedNameAsync(Multiaddr address, CancellationToken cancellationToken)
+    {
+        if (hosts.GetUntrustedName(address) is not { } name)
+        {
+            return;
+        }
+
+        try
+        {
+            await hosts
+                .ResolveAsync(name, AddressFamily.Unspecified, cancellationToken)
+                .WaitAsync(NameCheckTimeout, time, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            if (!IsSecure(address) || address.Components[1].Value != "443")
+            {
+                throw new IOException($"The name {name} came from a distant peer and cannot be resolved, so it is dialed only with TLS on port 443.", e);
+            }
+        }
+    }
+
+    // Returns no source port, so that the dial uses a free one.
+    private int? Report(IPEndPoint remote)
+    {
+        OnConnecting?.Invoke(remote.Address);
+        return null;
+    }
 
     private static bool IsPlain(Multiaddr address) => address.WithoutPeer().Components is [_, _, { Protocol: "ws" }];
 

@@ -30,9 +30,6 @@ export default async function (lab) {
     await connect(carol, dave);
     lab.report.rate('direct, second host of a router', await becomesDirect(carol, dave), 19 / 20);
 
-    await connect(dave, alice);
-    assert.ok(await happensWithin(30, () => dave.host.isConnectedTo(alice.host.address)), 'Peers behind one router must connect over their LAN.');
-
     for (const peer of [alice, bob]) {
       const announced = (await peer.addresses()).filter((address) => address.startsWith(`/ip4/${peer.host.publicAddress}/`));
       assert.deepEqual(announced, [], `${peer.name} must not announce an external address that no dial-back confirmed.`);

@@ -106,6 +106,7 @@ public class ReachabilityTrackerTests
     [Theory]
     [InlineData("192.168.1.7", "/ip4/11.1.0.2/tcp/7421")]
     [InlineData("11.1.0.3", "/ip4/11.1.0.2/tcp/7421")]
+    [InlineData("11.9.0.2", "/ip4/11.1.0.2/tcp/7421/dns/forged")]
     [InlineData("11.9.0.2", "/ip4/11.5.0.2/tcp/7421")]
     [InlineData("2606:4700:1:2::9", "/ip6/2606:4700:1:1::2/tcp/7421")]
     public void Inbound_connection_from_a_nearby_host_or_to_a_foreign_address_proves_nothing(string remote, string dialed)

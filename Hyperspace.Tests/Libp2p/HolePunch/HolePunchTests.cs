@@ -156,23 +156,27 @@ public sealed class HolePunchTests : IAsyncLifetime
 
     [Theory]
     [InlineData("11.2.0.2:1 192.168.1.7:1 127.0.0.1:1 [fd00::1]:1 [2d00::1]:1", "11.2.0.2:1 [2d00::1]:1")]
-    [InlineData("11.1.0.2:1 192.168.1.7:1 127.0.0.1:1 10.0.0.1:1", "11.1.0.2:1 192.168.1.7:1")]
-    public void Private_addresses_are_dialed_only_on_link_and_behind_the_same_router(string remote, string expected)
+    [InlineData("11.1.0.2:1 192.168.1.7:1 127.0.0.1:1 10.0.0.1:1", "11.1.0.2:1")]
+    public void Private_addresses_are_never_dialed(string remote, string expected)
     {
-        var targets = HolePunchMessages.SelectTargets(
-            [.. remote.Split(' ').Select(IPEndPoint.Parse)],
-            [IPAddress.Parse("11.1.0.2")],
-            PublicAddress.IsPublic,
-            ip => !ip.Equals(IPAddress.Parse("10.0.0.1"))
-        );
+        var targets = HolePunchMessages.SelectTargets([.. remote.Split(' ').Select(IPEndPoint.Parse)], PublicAddress.IsPublic);
         Assert.Equal(expected, string.Join(' ', targets));
+    }
+
+    [Fact]
+    public async Task Dials_to_one_host_are_limited_across_its_ports()
+    {
+        await using var service = new HolePunchService(_relay.Switch, _time);
+        var allowed = Enumerable.Range(1, 100).Count(port => service.TryStartDial(IPEndPoint.Parse($"11.2.0.2:{port}")));
+        Assert.Equal(HolePunchLimits.DialsPerMinutePerHost, allowed);
+        Assert.True(service.TryStartDial(IPEndPoint.Parse("11.3.0.2:1")));
     }
 
     [Fact]
     public void Targets_are_limited_after_filtering()
     {
         IPEndPoint[] remote = [.. Enumerable.Range(1, 100).Select(i => IPEndPoint.Parse(i < 50 ? $"10.0.0.{i}:1" : $"11.0.0.{i}:1"))];
-        Assert.Equal(HolePunchLimits.MaxAddresses, HolePunchMessages.SelectTargets(remote, [], PublicAddress.IsPublic, _ => true).Count);
+        Assert.Equal(HolePunchLimits.MaxAddresses, HolePunchMessages.SelectTargets(remote, PublicAddress.IsPublic).Count);
     }
 
     [Fact]

@@ -84,6 +84,26 @@ public class RelayAdmissionTests
     }
 
     [Fact]
+    public void One_host_cannot_hold_all_circuits_that_never_expire()
+    {
+        var table = new RelayAdmission(Small with { DailyBudget = 1, MaxCircuits = 3 * RelayServiceLimits.BudgetShares, MaxCircuitsPerPeer = 4 });
+        table.Reserve(Peers[0], "a", Start, out _);
+        table.Reserve(Peers[1], "a", Start, out _);
+        Circuit[] Flood(PeerId target, string ip) =>
+            [
+                .. Enumerable
+                    .Range(10, 10)
+                    .Select(seed => table.OpenCircuit(PeerOf(seed), target, ip, Start, out var c) == RelayStatus.Ok ? c : null)
+                    .OfType<Circuit>(),
+            ];
+
+        var held = Flood(Peers[0], "b");
+        Assert.Equal((2, 1, 2), (held.Length, Flood(Peers[1], "b").Length, Flood(Peers[0], "c").Length));
+        table.CloseCircuit(held[0]);
+        Assert.Single(Flood(Peers[0], "b"));
+    }
+
+    [Fact]
     public void Circuit_to_self_or_to_a_disconnected_peer_is_rejected()
     {
         var table = new RelayAdmission(Small);

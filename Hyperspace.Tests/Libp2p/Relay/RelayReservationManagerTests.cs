@@ -1,7 +1,9 @@
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Libp2p.Switch;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
@@ -119,6 +121,35 @@ public sealed class RelayReservationManagerTests : IAsyncLifetime
         await AddRelayAsync(RelayRank.Trusted);
         await using var manager = StartManager(privateNetwork: false);
         await UntilReportedAsync(false, "no connected peer offers a relay");
+    }
+
+    [Fact]
+    public async Task Oversized_address_from_a_relay_is_ignored()
+    {
+        var relay = await AddRelayAsync(RelayRank.Other);
+        var response = RelayMessages.CreateHopStatus(RelayStatus.Ok);
+        response.Reservation = new() { Expire = (ulong)_time.GetUtcNow().AddHours(1).ToUnixTimeSeconds() };
+        response.Reservation.Addrs.Add(Google.Protobuf.ByteString.CopyFrom(Multiaddr.Parse($"/dns4/{new string('a', 1010)}/tcp/1").Bytes.Span));
+        Assert.Empty(RelayReservation.FromResponse(response, relay.PeerId, _peer.PeerId, _time.GetUtcNow()).Addresses);
+    }
+
+    [Fact]
+    public async Task Relay_cannot_change_the_announced_addresses_with_every_refresh()
+    {
+        var relay = await AddRelayAsync(RelayRank.Other);
+        var (refreshes, changes) = (0, 0);
+        Task<RelayReservation> ReserveAsync(PeerConnection connection, CancellationToken token)
+        {
+            var address = Multiaddr.Parse($"/ip4/11.1.0.2/tcp/{Interlocked.Increment(ref refreshes)}/p2p/{relay.PeerId}");
+            return Task.FromResult(new RelayReservation(relay.PeerId, _time.GetUtcNow().AddSeconds(1), [address], default, null));
+        }
+
+        await using var listener = new CircuitListener(_peer.ConnectionTo(relay.PeerId), null, ReserveAsync, () => changes++, _time, NullLogger.Instance);
+        await listener.StartAsync(default);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await Eventually.TrueAsync(() => Volatile.Read(ref refreshes) == 2);
+        await listener.DisposeAsync();
+        Assert.Equal(1, changes);
     }
 
     private RelayReservationManager StartManager(bool privateNetwork = true)

@@ -17,6 +17,15 @@ public class RelaySelectionTests
     }
 
     [Fact]
+    public void Strangers_that_claim_to_be_preferred_get_both_reservations_only_if_no_other_relay_responds()
+    {
+        var (first, second) = (Candidate(RelayRank.Preferred, RelayState.Reserved), Candidate(RelayRank.Preferred, RelayState.Reserved));
+        var (other, silent) = (Candidate(), Candidate(state: RelayState.Doubtful));
+        Assert.Equal([first.Relay, other.Relay], RelaySelection.Select([first, second, other], 2));
+        Assert.Equal([first.Relay, silent.Relay, second.Relay], RelaySelection.Select([first, second, silent], 2));
+    }
+
+    [Fact]
     public void Doubtful_relay_is_tried_but_does_not_fill_a_slot()
     {
         RelayCandidate[] relays = [Candidate(RelayRank.Trusted, RelayState.Doubtful), Candidate(), Candidate(), Candidate()];

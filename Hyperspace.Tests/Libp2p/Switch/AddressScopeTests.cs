@@ -118,6 +118,14 @@ public class AddressScopeTests
     }
 
     [Fact]
+    public async Task Address_without_room_for_a_peer_id_is_not_stored()
+    {
+        await using var alice = await TestSwitch.StartAsync();
+        alice.Switch.AddAddresses(Stranger, [Multiaddr.Parse($"/dns4/{new string('a', 1010)}/tcp/1/ws")], AddressScope.Public);
+        Assert.Empty(alice.Switch.Find(Stranger)!.Addresses);
+    }
+
+    [Fact]
     public async Task Name_from_a_distant_peer_is_not_dialed_at_a_private_address_but_the_users_name_is()
     {
         await using var bob = await TestSwitch.StartAsync();
@@ -133,6 +141,7 @@ public class AddressScopeTests
             () => alice.EchoAsync(bob.PeerId, [1]),
             () => alice.EchoAsync(Stranger, [1]),
             () => alice.Switch.DialAsync(learned.WithPeer(bob.PeerId)),
+            () => alice.Switch.DialLearnedAsync(Multiaddr.Parse($"/dns4/evicted.test/tcp/{port}/p2p/{bob.PeerId}"), default),
             () => alice.Switch.DialAsync(Multiaddr.Parse($"{learned}/ws/p2p/{bob.PeerId}")),
         ];
         foreach (var dial in dials)

@@ -26,6 +26,20 @@ public class ListenPortTests
     }
 
     [Fact]
+    public async Task Hole_punch_and_dial_by_name_report_the_host_that_the_router_now_admits()
+    {
+        await using var alice = await TestSwitch.StartAsync(o => o with { LookUpHost = (_, _, _) => Task.FromResult<IPAddress[]>([IPAddress.Loopback]) });
+        await using var bob = await TestSwitch.StartAsync();
+        List<IPAddress> contacted = [];
+        alice.Switch.Connecting += contacted.Add;
+
+        await (await alice.Switch.PunchAsync(TcpSockets.ToEndpoint(bob.Address)!, default)).Stream.DisposeAsync();
+        await alice.Switch.DialAsync(Multiaddr.Parse($"/dns4/bob.test/tcp/{bob.Address.GetValue("tcp")}"));
+
+        Assert.Equal([IPAddress.Loopback, IPAddress.Loopback], contacted);
+    }
+
+    [Fact]
     public async Task Peer_with_a_relay_address_is_dialed_from_another_port()
     {
         await using var alice = await TestSwitch.StartAsync(o => o with { IsPublic = _ => true });

@@ -37,6 +37,24 @@ public sealed class WebSocketProxyTests : IDisposable
         Assert.Equal([$"CONNECT {authority} HTTP/1.1"], _tunnels);
     }
 
+    [Theory]
+    [InlineData("443/tls/ws", "10.0.0.1", "has no public address")]
+    [InlineData("8443/tls/ws", null, "only with TLS on port 443")]
+    [InlineData("443/ws", null, "only with TLS on port 443")]
+    [InlineData("443/tls/ws", null, null)]
+    [InlineData("8443/tls/ws", "11.1.0.2", null)]
+    public async Task Name_from_a_distant_peer_is_checked_before_the_proxy_receives_it(string port, string? resolved, string? refusal)
+    {
+        await using var member = await StartMemberAsync();
+        await using var office = await StartOfficeAsync(Password, resolved);
+        var address = Multiaddr.Parse($"/dns4/learned.test/tcp/{port}/p2p/{member.PeerId}");
+
+        var error = await Record.ExceptionAsync(() => office.Switch.DialLearnedAsync(address, default));
+
+        Assert.Equal((refusal is null, refusal is null), (error is null, !_tunnels.IsEmpty));
+        Assert.Contains(refusal ?? "", error?.Message ?? "", StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Rejected_credentials_are_explained_and_never_quoted()
     {
@@ -77,12 +95,13 @@ public sealed class WebSocketProxyTests : IDisposable
         Assert.Equal(expected[1], DialOrder.Sort(addresses, new WebProxy()).First().ToString());
     }
 
-    private Task<TestSwitch> StartOfficeAsync(string password) =>
+    private Task<TestSwitch> StartOfficeAsync(string password, string? resolved = null) =>
         TestSwitch.StartAsync(o =>
             o with
             {
                 Proxy = new WebProxy($"http://ann:{password}@{_proxy.LocalEndpoint}") { Credentials = new NetworkCredential("ann", password) },
-                LookUpHost = (_, _, _) => throw new SocketException((int)SocketError.TryAgain),
+                LookUpHost = (_, _, _) =>
+                    resolved is null ? throw new SocketException((int)SocketError.TryAgain) : Task.FromResult<IPAddress[]>([IPAddress.Parse(resolved)]),
                 ConnectTimeout = TestSwitch.Timeout,
                 UpgradeTimeout = TestSwitch.Timeout,
             }

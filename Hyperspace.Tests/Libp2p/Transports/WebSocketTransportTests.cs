@@ -27,7 +27,7 @@ public class WebSocketTransportTests
     [InlineData("/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp/p2p-circuit", false, false)]
     public void Transport_dials_and_listens_only_on_WebSocket_addresses(string address, bool dials, bool listens)
     {
-        var transport = new WebSocketTransport(new HostResolver(Dns.GetHostAddressesAsync), null);
+        var transport = new WebSocketTransport(new HostResolver(Dns.GetHostAddressesAsync), null, TimeProvider.System);
         Assert.Equal((dials, listens), (transport.CanDial(Multiaddr.Parse(address)), transport.CanListen(Multiaddr.Parse(address))));
         Assert.False(dials && new TcpTransport().CanDial(Multiaddr.Parse(address)));
     }
