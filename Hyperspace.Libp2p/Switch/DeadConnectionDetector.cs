@@ -7,7 +7,8 @@ namespace Hyperspace.Libp2p.Switch;
 /// </summary>
 /// <typeparam name="T">The connection type.</typeparam>
 /// <param name="checksUntilTimeout">The number of consecutive checks without a response on any connection after which all connections count as dead.</param>
-internal sealed class DeadConnectionDetector<T>(int checksUntilTimeout = int.MaxValue)
+/// <param name="grace">The time that is added to every limit, because the path is slow.</param>
+internal sealed class DeadConnectionDetector<T>(int checksUntilTimeout = int.MaxValue, TimeSpan grace = default)
     where T : notnull
 {
     /// <summary>
@@ -28,6 +29,7 @@ internal sealed class DeadConnectionDetector<T>(int checksUntilTimeout = int.Max
     public const int ChecksBetweenRedials = 8;
 
     private readonly Dictionary<T, int> _strikes = [];
+    private readonly int _graceChecks = (int)(grace / CheckInterval);
     private int _allUnresponsiveChecks;
 
     /// <summary>The result of a check.</summary>
@@ -56,12 +58,12 @@ internal sealed class DeadConnectionDetector<T>(int checksUntilTimeout = int.Max
 
         if (unresponsive == connections.Count)
         {
-            if (++_allUnresponsiveChecks >= checksUntilTimeout)
+            if (++_allUnresponsiveChecks - _graceChecks >= checksUntilTimeout)
             {
                 return new Verdict([.. connections.Select(c => c.Connection)], Dial: false, Done: true);
             }
 
-            var waited = _allUnresponsiveChecks - ChecksUntilRedial;
+            var waited = _allUnresponsiveChecks - _graceChecks - ChecksUntilRedial;
             return new Verdict([], Dial: waited >= 0 && waited % ChecksBetweenRedials == 0, Done: false);
         }
 
@@ -73,7 +75,7 @@ internal sealed class DeadConnectionDetector<T>(int checksUntilTimeout = int.Max
             {
                 _strikes.Remove(connection);
             }
-            else if ((_strikes[connection] = _strikes.GetValueOrDefault(connection) + 1) >= ChecksUntilDead)
+            else if ((_strikes[connection] = _strikes.GetValueOrDefault(connection) + 1) >= ChecksUntilDead + _graceChecks)
             {
                 dead.Add(connection);
             }

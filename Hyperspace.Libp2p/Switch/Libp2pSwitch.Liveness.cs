@@ -34,7 +34,8 @@ public sealed partial class Libp2pSwitch
 
     private async Task MonitorLivenessAsync(PeerId peer)
     {
-        var detector = new DeadConnectionDetector<PeerConnection>(GetChecksUntilTimeout(peer));
+        var grace = GetConnections(peer).Select(c => c.ProbeGrace).DefaultIfEmpty().Max();
+        var detector = new DeadConnectionDetector<PeerConnection>(GetChecksUntilTimeout(peer), grace);
         while (true)
         {
             var probedAt = _options.TimeProvider.GetTimestamp();

@@ -99,6 +99,7 @@ public sealed partial class Libp2pSwitch
         var isSentinelSilent = false;
         foreach (var connection in connections)
         {
+            connection.ConfirmReceipt();
             var isSentinel = !connection.IsRelayed && sentinels.Contains(connection.RemotePeer);
             isSentinelSilent |= isSentinel && connection.IsSilent;
             if ((isSentinel && _options.TimeProvider.GetElapsedTime(connection.LastReceivedAt) >= KeepAliveIdleTime) || connection.IsAwaitingResponse)

@@ -13,7 +13,11 @@ internal sealed partial class PeerConnection
     private static readonly TimeSpan SilenceThreshold = TimeSpan.FromMilliseconds(900);
     private static readonly TimeSpan RemoteResponseTimeout = TimeSpan.FromSeconds(2);
 
+    // Bounds how far a remote peer can extend its own timeouts by delaying its responses.
+    private static readonly TimeSpan MaxProbeGrace = TimeSpan.FromSeconds(4);
+
     private TaskCompletionSource? _pendingProbe;
+    private long _probeGraceTicks;
     private long _probedAt;
     private long _lastReceivedAt;
     private long _awaitingResponseSince;
@@ -24,8 +28,11 @@ internal sealed partial class PeerConnection
     /// <summary>Whether a probe started by <see cref="ProbeAsync"/> is waiting for a response.</summary>
     public bool HasPendingProbe => Volatile.Read(ref _pendingProbe) is not null;
 
+    /// <summary>The extra time that a probe gets on a slow path: two round trips, as measured before the probe. Zero on loopback.</summary>
+    public TimeSpan ProbeGrace => TimeSpan.FromTicks(Volatile.Read(ref _probeGraceTicks));
+
     /// <summary>Whether a probe has been unanswered for longer than a normal round trip.</summary>
-    public bool IsSilent => HasPendingProbe && _time.GetElapsedTime(Volatile.Read(ref _probedAt)) >= SilenceThreshold;
+    public bool IsSilent => HasPendingProbe && _time.GetElapsedTime(Volatile.Read(ref _probedAt)) >= SilenceThreshold + ProbeGrace;
 
     /// <summary>Whether data was sent two seconds ago, nothing has arrived since, and no probe was started yet.</summary>
     public bool IsAwaitingResponse =>
@@ -43,6 +50,7 @@ internal sealed partial class PeerConnection
                 return Task.CompletedTask;
             }
 
+            _probeGraceTicks = IsLoopback ? 0 : Math.Min(2 * _session.RoundTrip.GetValueOrDefault().Ticks, MaxProbeGrace.Ticks);
             _probedAt = _pendingProbe is null ? _time.GetTimestamp() : _probedAt;
             response = (_pendingProbe ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             _session.Ping(Now);
@@ -51,6 +59,24 @@ internal sealed partial class PeerConnection
 
         StartFlush(flush);
         return response;
+    }
+
+    /// <inheritdoc cref="Yamux.YamuxSession.ConfirmReceipt"/>
+    public void ConfirmReceipt()
+    {
+        bool flush;
+        lock (_gate)
+        {
+            if (_fault is not null)
+            {
+                return;
+            }
+
+            _session.ConfirmReceipt();
+            flush = BeginFlush();
+        }
+
+        StartFlush(flush);
     }
 
     /// <summary>Aborts a dead connection without sending GoAway.</summary>

@@ -35,7 +35,7 @@ public static class YamuxLimits
     /// </summary>
     public const int MaxFrameSize = 65519 - YamuxHeader.Size;
 
-    /// <summary>The timeout for a ping response, after which the connection is considered dead.</summary>
+    /// <summary>The time without a ping response or any other data after which the connection is considered dead.</summary>
     public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The time that a locally closed stream waits for the remote peer's FIN before it is reset.</summary>

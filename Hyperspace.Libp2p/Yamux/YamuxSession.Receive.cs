@@ -8,11 +8,16 @@ internal sealed partial class YamuxSession
     private uint _dataRemaining;
     private YamuxStream? _dataStream;
     private bool _finAfterData;
+    private TimeSpan _receivedAt;
+
+    // The stream that last received data, or null if a frame was sent since.
+    private YamuxStream? _unconfirmed;
 
     /// <summary>Processes bytes from the remote peer, in chunks of any size.</summary>
     /// <exception cref="YamuxException">The remote peer violated the protocol. The caller must send GoAway(1) and close the connection.</exception>
     public void Receive(ReadOnlySpan<byte> bytes, TimeSpan now)
     {
+        _receivedAt = now;
         while (bytes.Length > 0)
         {
             if (_dataRemaining > 0)
@@ -20,6 +25,7 @@ internal sealed partial class YamuxSession
                 var taken = (int)Math.Min(_dataRemaining, (uint)bytes.Length);
                 if (_dataStream is { IsRemoved: false, Discarding: false })
                 {
+                    _unconfirmed = _dataStream;
                     host.DataReceived(_dataStream, bytes[..taken]);
                 }
 

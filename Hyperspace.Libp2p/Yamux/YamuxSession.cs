@@ -157,6 +157,18 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
     }
 
+    /// <summary>
+    /// Sends an empty window update if data has arrived since the last frame was sent. On a slow link, the sender's pings are queued behind its own data and
+    /// real window updates are many seconds apart, so the sender would otherwise consider the connection dead.
+    /// </summary>
+    public void ConfirmReceipt()
+    {
+        if (_unconfirmed is { IsRemoved: false } stream)
+        {
+            Send(YamuxType.WindowUpdate, TakeAckFlag(stream), stream.Id, 0);
+        }
+    }
+
     /// <summary>Sends GoAway, but still accepts the streams that the remote peer opens before the GoAway arrives.</summary>
     public void Drain()
     {
@@ -177,7 +189,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// <exception cref="YamuxException">A ping timed out.</exception>
     public void Tick(TimeSpan now)
     {
-        if (_pingInFlight is not null && now - _pingSentAt >= options.PingTimeout)
+        // On a slow link, the response can be queued behind megabytes of data.
+        if (_pingInFlight is not null && now - _pingSentAt >= options.PingTimeout && now - _receivedAt >= options.PingTimeout)
         {
             throw new YamuxException($"The remote peer did not respond to a ping within {options.PingTimeout.TotalSeconds} s.");
         }
@@ -257,6 +270,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     {
         Span<byte> header = stackalloc byte[YamuxHeader.Size];
         new YamuxHeader(type, flags, id, length).Write(header);
+        _unconfirmed = null;
         host.Send(header, payload);
     }
 }

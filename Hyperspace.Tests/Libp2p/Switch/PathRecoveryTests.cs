@@ -31,6 +31,15 @@ public class PathRecoveryTests
     }
 
     [Fact]
+    public void Slow_path_is_redialed_and_closed_later()
+    {
+        var interval = DeadConnectionDetector<string>.CheckInterval;
+        var detector = new DeadConnectionDetector<string>(checksUntilTimeout: 20, grace: 10 * interval);
+        var verdicts = Enumerable.Range(0, 30).Select(_ => detector.Check([("only", true)], interval)).ToList();
+        Assert.Equal((14, 30), (verdicts.FindIndex(v => v.Dial) + 1, verdicts.FindIndex(v => v.Dead.Count > 0) + 1));
+    }
+
+    [Fact]
     public async Task Waking_from_sleep_raises_a_network_change()
     {
         await using var laptop = await StartAsync();

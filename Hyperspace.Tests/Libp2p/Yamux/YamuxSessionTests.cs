@@ -230,6 +230,30 @@ public class YamuxSessionTests
     }
 
     [Fact]
+    public void Ping_does_not_time_out_while_other_data_arrives()
+    {
+        var remote = new RecordingHost();
+        new YamuxSession(true, Options, remote).Open(Start);
+        _listener.Tick(TimeSpan.FromSeconds(30));
+        _listener.Receive(remote.Take(), TimeSpan.FromSeconds(45));
+        _listener.Tick(TimeSpan.FromSeconds(64));
+        Assert.Throws<YamuxException>(() => _listener.Tick(TimeSpan.FromSeconds(65)));
+    }
+
+    [Fact]
+    public void Unanswered_data_is_confirmed_once_without_opening_the_window()
+    {
+        Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
+        _listener.ConfirmReceipt();
+        Assert.Empty(_host.Frames);
+
+        Receive(YamuxType.Data, YamuxFlags.None, 1, 3, "abc"u8.ToArray());
+        _listener.ConfirmReceipt();
+        _listener.ConfirmReceipt();
+        Assert.Equal(new YamuxHeader(YamuxType.WindowUpdate, YamuxFlags.Ack, 1, 0), Assert.Single(_host.Frames));
+    }
+
+    [Fact]
     public void Stream_that_the_remote_never_closes_is_reset_after_the_linger_timeout()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
