@@ -21,6 +21,12 @@ internal sealed class MovingCalls
                 return await resumed.Task.ConfigureAwait(false);
             }
         }
+        catch when (!resumed.TrySetCanceled(CancellationToken.None) && resumed.Task.IsCompletedSuccessfully)
+        {
+            // The caller resumed before the move frame was complete. Its new stream would otherwise hold a call slot forever.
+            (await resumed.Task.ConfigureAwait(false)).Released.TrySetResult(null);
+            throw;
+        }
         finally
         {
             _waiting.TryRemove((from.RemotePeer, token), out _);
