@@ -17,6 +17,7 @@ internal sealed class InboundCall(
 )
 {
     private const int EndFrameBytes = 3;
+    private const int LargeFrameBytes = 64 * 1024;
     private static readonly TimeSpan ErrorTimeout = TimeSpan.FromSeconds(5);
     private MovableResponse? _movable;
     private bool _insideFrame;
@@ -187,7 +188,7 @@ internal sealed class InboundCall(
     }
 
     /// <summary>
-    /// Runs the handler and writes the frames that it yields. If the handler completes immediately after yielding its last frame, that frame is returned
+    /// Runs the handler and writes the frames that it yields. If the handler completes immediately after yielding a small last frame, that frame is returned
     /// instead of written. The last frame and the end-of-call marker can then be sent in a single write.
     /// </summary>
     private async Task<byte[]> RunHandlerAsync(RpcHandler handler, RpcCall call, TimedCancellation timer)
@@ -224,6 +225,13 @@ internal sealed class InboundCall(
                 if (_movable is not null)
                 {
                     await _movable.EnsureFitsAsync(last.Length + EndFrameBytes, timer.Token).ConfigureAwait(false);
+                }
+
+                // A handler counts a large frame against its memory budget until it is resumed, so send the frame first.
+                if (last.Length >= LargeFrameBytes)
+                {
+                    await WriteAsync(last, timer.Token).ConfigureAwait(false);
+                    last = [];
                 }
             }
         }
