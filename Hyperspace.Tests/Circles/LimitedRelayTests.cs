@@ -1,6 +1,10 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Relay;
+using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Switch;
 using Hyperspace.Tests.Loop;
@@ -16,61 +20,95 @@ public class LimitedRelayTests
     public async Task Peers_trade_and_form_a_circle_and_a_result_that_does_not_fit_is_refunded()
     {
         await using var relay = (await RelayPeer.StartRelayAsync()).Peer;
-
-        // An IPFS node runs no Hyperspace protocol.
-        relay.Switch.Unhandle(TestSwitch.Echo);
         await using var tool = await CountingTool.StartAsync();
         await using var ada = new CirclePeer("ada", o => o with { Listen = [], Relays = [relay.Address], RefundsFailedCalls = false });
         await using var bob = new CirclePeer("bob", o => o with { Listen = [], Relays = [relay.Address] });
-        await Task.WhenAll(ada.StartAsync(), bob.StartAsync());
-        await Eventually.TrueAsync(() => ada.Get<ISwitch>().ListenAddresses.Count > 0);
-        await bob.CallAsync("node.connect", new { multiaddr = RelayPeer.Through(relay.Address, PeerId.Parse(ada.Id)).ToString() });
-
-        var toolId = await RegisterAsync("counter", "public");
-        var sessionId = (await bob.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"]!.ToString();
-        Assert.Equal(Price, (await InvokeAsync())["cost"]!.GetValue<decimal>());
+        var sessionId = await ConnectAsync(relay, ada, bob);
+        var toolId = await RegisterAsync(ada, bob, tool, "counter", "public");
+        Assert.Equal(Price, (await InvokeAsync(bob, toolId, sessionId, "small", new { }))["cost"]!.GetValue<decimal>());
 
         tool.Padding = 200_000;
-        var large = await InvokeAsync();
+        var large = await InvokeAsync(bob, toolId, sessionId, "large", new { });
         Assert.Equal((false, 0m, Price), (large["ok"]!.GetValue<bool>(), large["cost"]!.GetValue<decimal>(), large["refunded"]!.GetValue<decimal>()));
         Assert.Contains(ErrorCodes.TooLarge, large["error"]!.ToString(), StringComparison.Ordinal);
 
         await TestCircles.CreateAsync([ada.Api, bob.Api]);
-        await RegisterAsync("team-counter", TestCircles.Name);
+        await RegisterAsync(ada, bob, tool, "team-counter", TestCircles.Name);
         Assert.Empty(bob.Get<ISwitch>().ConnectedPeers);
         Assert.Equal("relayed", Assert.Single((await bob.CallAsync("node.peers")).AsArray())!["path"]!.ToString());
+    }
 
-        Task<JsonNode> InvokeAsync() =>
-            bob.CallAsync(
-                "tool.invoke",
-                new
-                {
-                    toolId,
-                    sessionId,
-                    @params = new { },
-                    maxPrice = Price,
-                    timeoutMs = HangGuard.Timeout.TotalMilliseconds,
-                }
-            );
-
-        async Task<string> RegisterAsync(string name, string audience)
+    [ThoroughTheory]
+    [InlineData(128 * 1024, 200_000, ChannelLimits.RefundsPerWindow)]
+    [InlineData(64 * 1024, 60_000, 0)]
+    public async Task Result_that_does_not_fit_and_is_not_refunded_can_be_fetched_over_a_better_path(int relayBytes, int resultBytes, int earlierRefunds)
+    {
+        var limits = RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(2), (ulong)relayBytes) };
+        await using var relay = (await RelayPeer.StartRelayAsync(limits)).Peer;
+        await using var tool = await CountingTool.StartAsync();
+        await using var ada = new CirclePeer("ada", o => o with { Listen = [], Relays = [relay.Address] });
+        await using var bob = new CirclePeer("bob", o => o with { Listen = [], Relays = [relay.Address] });
+        var sessionId = await ConnectAsync(relay, ada, bob);
+        var toolId = await RegisterAsync(ada, bob, tool, "counter", "public");
+        for (var i = 0; i < earlierRefunds; i++)
         {
-            var provider = new { type = "http", url = tool.Url };
-            var definition = new
-            {
-                name,
-                description = "Counts.",
-                inputSchema = new { },
-                provider,
-                price = Price,
-                audience,
-            };
-            var id = (await ada.CallAsync("tool.register", definition))["toolId"]!.ToString();
-            await Eventually.PollAsync(
-                () => bob.CallAsync("tool.discover", new { query = name, timeoutMs = 500 }),
-                found => found.AsArray().Any(candidate => candidate!["id"]!.ToString() == id)
-            );
-            return id;
+            var failed = await InvokeAsync(bob, toolId, sessionId, $"failure-{i}", new { fail = "yes", number = i });
+            Assert.Equal(Price, failed["refunded"]!.GetValue<decimal>());
         }
+
+        tool.Padding = resultBytes;
+        var lost = await InvokeAsync(bob, toolId, sessionId, "large", new { });
+        Assert.Equal((false, Price), (lost["ok"]!.GetValue<bool>(), lost["cost"]!.GetValue<decimal>()));
+        Assert.Contains(ErrorCodes.TooLarge, lost["error"]!.ToString(), StringComparison.Ordinal);
+
+        var listener = await ada.Get<Libp2pSwitch>().ListenAsync(Multiaddr.Parse("/ip4/127.0.0.1/tcp/0"));
+        await bob.Get<Libp2pSwitch>().DialAsync(listener.Addresses[0]);
+        var fetched = await InvokeAsync(bob, toolId, sessionId, "large", new { });
+        Assert.Equal((true, 1), (fetched["ok"]!.GetValue<bool>(), tool.Served));
+    }
+
+    /// <summary>Starts both peers, connects them through the relay, and returns the id of the buyer's session.</summary>
+    private static async Task<string> ConnectAsync(TestSwitch relay, CirclePeer provider, CirclePeer buyer)
+    {
+        // An IPFS node runs no Hyperspace protocol.
+        relay.Switch.Unhandle(TestSwitch.Echo);
+        await Task.WhenAll(provider.StartAsync(), buyer.StartAsync());
+        await Eventually.TrueAsync(() => provider.Get<ISwitch>().ListenAddresses.Count > 0);
+        await buyer.CallAsync("node.connect", new { multiaddr = RelayPeer.Through(relay.Address, PeerId.Parse(provider.Id)).ToString() });
+        return (await buyer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"]!.ToString();
+    }
+
+    private static Task<JsonNode> InvokeAsync(CirclePeer buyer, string toolId, string sessionId, string idempotencyKey, object parameters) =>
+        buyer.CallAsync(
+            "tool.invoke",
+            new
+            {
+                toolId,
+                sessionId,
+                idempotencyKey,
+                @params = parameters,
+                maxPrice = Price,
+                timeoutMs = HangGuard.Timeout.TotalMilliseconds,
+            }
+        );
+
+    private static async Task<string> RegisterAsync(CirclePeer seller, CirclePeer buyer, CountingTool tool, string name, string audience)
+    {
+        var provider = new { type = "http", url = tool.Url };
+        var definition = new
+        {
+            name,
+            description = "Counts.",
+            inputSchema = new { },
+            provider,
+            price = Price,
+            audience,
+        };
+        var id = (await seller.CallAsync("tool.register", definition))["toolId"]!.ToString();
+        await Eventually.PollAsync(
+            () => buyer.CallAsync("tool.discover", new { query = name, timeoutMs = 500 }),
+            found => found.AsArray().Any(candidate => candidate!["id"]!.ToString() == id)
+        );
+        return id;
     }
 }

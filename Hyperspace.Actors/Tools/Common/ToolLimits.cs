@@ -56,6 +56,12 @@ internal static class ToolLimits
     /// </summary>
     public const int MaxFreeRuns = 256;
 
+    /// <summary>
+    /// The size, in bytes, up to which a result is charged even if a relay cannot carry it. A caller could otherwise run a relay with a tiny limit, and get the
+    /// side effects of any tool refunded.
+    /// </summary>
+    public const int MaxUnrefundedResultBytes = 64 * 1024;
+
     /// <summary>The maximum number of concurrent MCP server registrations. Each registration may download a package and start a process.</summary>
     public const int MaxMcpRegistrations = 8;
 

@@ -226,7 +226,11 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         }
 
         // The call was paid but the outcome was lost. Retrying with the same request id and voucher is not charged again.
-        if (attempt.Outcome is null && RemainingTime > TimeSpan.Zero && !deadline.IsCancellationRequested && attempt.Refused is null)
+        if (
+            attempt is { Outcome: null, Refused: null, Failure: not { Code: ErrorCodes.TooLarge } }
+            && RemainingTime > TimeSpan.Zero
+            && !deadline.IsCancellationRequested
+        )
         {
             var secondAttempt = await AttemptAsync(voucher, price, deadline, retry: true).ConfigureAwait(false);
             attempt = secondAttempt with

@@ -77,14 +77,40 @@ internal sealed partial class ToolInvokeHandler
                 "The call failed, or the provider's process exited before the call finished. The payment was refunded."
             ),
         };
-        var outcome = await RefundAsync(caller, request, paid, receipt, lost).ConfigureAwait(false);
+        var (outcome, _) = await RefundAsync(caller, request, paid, receipt, lost).ConfigureAwait(false);
         return outcome.Refund.IsEmpty ? null : outcome;
+    }
+
+    /// <summary>
+    /// Replaces a result that the caller's limited circuit cannot carry with a refund. If the call stays charged, the result is kept, so that the caller can
+    /// fetch it over a better path.
+    /// </summary>
+    private async Task<ToolOutcome> RefundIfUndeliverableAsync(
+        RpcCall call,
+        ToolInvocation request,
+        Contracts.Money.Amount price,
+        SignedEnvelope receipt,
+        ToolOutcome result
+    )
+    {
+        var (path, bytes) = (call.LimitedPath!, result.CalculateSize());
+        if (
+            bytes <= Math.Max(path.MaxFrameBytes, ToolLimits.MaxUnrefundedResultBytes)
+            || await path.WaitForUpgradeAsync(CancellationToken.None).ConfigureAwait(false)
+        )
+        {
+            return result;
+        }
+
+        var tooLarge = new ToolOutcome { Error = ErrorText.Format(ErrorCodes.TooLarge, PathTooSmallException.Describe("result", bytes, path.MaxFrameBytes)) };
+        var (failed, isRefused) = await RefundAsync(call.Caller, request, price, receipt, tooLarge, isUndeliverable: true).ConfigureAwait(false);
+        return isRefused ? result : failed;
     }
 
     /// <summary>
     /// Refunds a failed call and attaches the refund to the call's outcome. If the refund is not approved, appends the reason to the call's error message.
     /// </summary>
-    private async Task<ToolOutcome> RefundAsync(
+    private async Task<(ToolOutcome Outcome, bool IsRefused)> RefundAsync(
         PeerId caller,
         ToolInvocation request,
         Contracts.Money.Amount price,
@@ -95,7 +121,7 @@ internal sealed partial class ToolInvokeHandler
     {
         if (calls.SealRefund(caller, request.Voucher.ChannelId, request.RequestId, price, receipt, isUndeliverable) is not { } record)
         {
-            return failed;
+            return (failed, true);
         }
 
         var refund = new PayeeChannelCommands.Refund(
@@ -122,7 +148,7 @@ internal sealed partial class ToolInvokeHandler
                     break;
                 case Refusal refusal:
                     failed.Error += $" The payment was not refunded: {refusal.Message}";
-                    break;
+                    return (failed, true);
             }
         }
         catch (AskTimeoutException)
@@ -130,6 +156,6 @@ internal sealed partial class ToolInvokeHandler
             // The payer queries channel.status after any failed call that has no refund.
         }
 
-        return failed;
+        return (failed, false);
     }
 }

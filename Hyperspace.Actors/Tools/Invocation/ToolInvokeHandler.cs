@@ -116,7 +116,6 @@ internal sealed partial class ToolInvokeHandler(
             }
         }
 
-        var isUndeliverable = false;
         VoucherAccepted? paid = null;
         SignedEnvelope? receipt = null;
         if (!price.IsZero)
@@ -191,13 +190,15 @@ internal sealed partial class ToolInvokeHandler(
                 .JoinAsync(
                     key,
                     fingerprint,
-                    RunPaidAsync,
+                    limit => calls.RunAsync(tool, request.Params, key, call.Caller, limit),
                     async outcome =>
                         calls.ReportServed(
                             tool,
                             new(caller),
                             price,
-                            outcome.Ok ? outcome : await RefundAsync(call.Caller, request, price, receipt!, outcome, isUndeliverable).ConfigureAwait(false)
+                            !outcome.Ok ? (await RefundAsync(call.Caller, request, price, receipt!, outcome).ConfigureAwait(false)).Outcome
+                                : call.LimitedPath is null ? outcome
+                                : await RefundIfUndeliverableAsync(call, request, price, receipt!, outcome).ConfigureAwait(false)
                         ),
                     outcome =>
                     {
@@ -237,26 +238,6 @@ internal sealed partial class ToolInvokeHandler(
 
         using var trackedResponse = responseBudget.Track(caller, result.CalculateSize());
         yield return Frame(new ToolInvocationFrame { Outcome = result });
-
-        // A result that cannot reach the caller counts as a failed call, so that it is refunded before it is recorded as delivered.
-        async Task<ToolOutcome> RunPaidAsync(CancellationToken limit)
-        {
-            var outcome = await calls.RunAsync(tool, request.Params, key, call.Caller, limit).ConfigureAwait(false);
-            if (
-                call.LimitedPath is not { } path
-                || outcome.CalculateSize() <= path.MaxFrameBytes
-                || await path.WaitForUpgradeAsync(limit).ConfigureAwait(false)
-            )
-            {
-                return outcome;
-            }
-
-            isUndeliverable = true;
-            return new ToolOutcome
-            {
-                Error = ErrorText.Format(ErrorCodes.TooLarge, PathTooSmallException.Describe("result", outcome.CalculateSize(), path.MaxFrameBytes)),
-            };
-        }
 
         async Task<ToolOutcome> RunFreeAsync(CancellationToken limit) =>
             calls.ReportServed(tool, new(caller), price, await calls.RunAsync(tool, request.Params, key, call.Caller, limit).ConfigureAwait(false));
