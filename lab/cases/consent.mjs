@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
+import { programIn } from '../lib/peer.mjs';
 
 export const summary = 'The first start that joins prints the notice once, the selected mode persists, and an older data directory stays off.';
 
@@ -9,7 +10,7 @@ export default async function (lab) {
 
     /** Starts the peer in the background, and returns the mode and the lines that precede "Started". */
     const start = async (...args) => {
-      const command = ['sh', '-c', '"$@" 2>&1', 'sh', 'dotnet', `${lab.options.build}/hyperspace.dll`, 'start', '--detach', '--local-tools', 'none', ...args];
+      const command = ['sh', '-c', '"$@" 2>&1', 'sh', ...programIn(lab.options.build), 'start', '--detach', '--local-tools', 'none', ...args];
       const lines = (await peer.host.exec(command, { env: peer.env })).split('\n');
       const { network } = await peer.rpc('node.info');
       await peer.rpc('node.health').then(({ status }) => assert.equal(status, network.mode === 'off' || network.loopbackOnly ? 'ok' : 'degraded'));

@@ -2,6 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { patience, stopwatch } from './system.mjs';
 
+/** Returns the command that runs a build. A self-contained build, as released, must be started through its own executable. */
+export const programIn = (build) => (existsSync(`${build}/libcoreclr.so`) ? [`${build}/hyperspace`] : ['dotnet', `${build}/hyperspace.dll`]);
+
 export class Peer {
   #program;
 
@@ -12,7 +15,7 @@ export class Peer {
     this.args = args;
     this.data = `${host.folder}/.hyperspace`;
     this.env = env;
-    this.#program = ['dotnet', `${build}/hyperspace.dll`];
+    this.#program = programIn(build);
   }
 
   /** The multiaddr of the default listener, with the peer ID. Other homes can dial it only if the host is public. */
