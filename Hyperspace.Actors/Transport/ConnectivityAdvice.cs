@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
@@ -7,7 +8,8 @@ namespace Hyperspace.Actors.Transport;
 /// <summary>Selects the connectivity step that explains a failure, and describes its remedy. This type does no I/O.</summary>
 /// <param name="steps">The latest result of each step.</param>
 /// <param name="addresses">The addresses that this peer announces.</param>
-public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, IReadOnlyList<Multiaddr> addresses)
+/// <param name="options">The configuration, or null for a peer that joins the network with the default settings.</param>
+public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, IReadOnlyList<Multiaddr> addresses, PeerOptions? options = null)
 {
     /// <summary>
     /// The failed step that keeps this peer from finding others, or null. A DNS failure does not matter if another address reached the DHT. Without a
@@ -65,16 +67,26 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
     public ConnectivityResult? FindFailure(params ConnectivityStep[] among) => steps.FirstOrDefault(result => !result.Succeeded && among.Contains(result.Step));
 
     /// <summary>Returns the remedy for a failed step.</summary>
-    public string GetRemedy(ConnectivityStep step)
+    /// <param name="step">The step.</param>
+    /// <param name="suggestTicket">Whether a ticket is an alternative. It is not when a call fails, because that call may be redeeming a ticket.</param>
+    public string GetRemedy(ConnectivityStep step, bool suggestTicket = true)
     {
         var port = addresses.Where(address => !address.IsRelayed).Select(address => address.GetValue("tcp")).FirstOrDefault(value => value is not null);
-        var forward = $"Enable UPnP or NAT-PMP on the router, or forward TCP port {port} to this machine.";
+        var enable =
+            options?.Network == NetworkMode.Off
+                ? "The network mode 'off' disables port mapping and automatic relays. Run 'hyperspace network public' and restart the peer"
+                : "Enable UPnP or NAT-PMP on the router";
+        var forward = $"{enable}, or forward TCP port {port} to this machine.";
         return step switch
         {
+            ConnectivityStep.Dns or ConnectivityStep.Bootstrap when options?.PublicBootstrap is not null =>
+                "Check the addresses and peer IDs in HYPERSPACE_PUBLIC_BOOTSTRAP, or remove the setting to use the built-in nodes, and restart the peer. "
+                    + "If the setting is correct, check that its nodes are running and that this machine is online.",
             ConnectivityStep.Dns => "Check this machine's internet connection and DNS settings, or set HYPERSPACE_PUBLIC_BOOTSTRAP to nodes with IP addresses.",
             ConnectivityStep.Bootstrap => "Check the internet connection, and set HTTPS_PROXY if this network requires a proxy. If the bootstrap nodes are "
-                + "down, join a circle with a ticket, or set HYPERSPACE_PUBLIC_BOOTSTRAP to other nodes.",
-            ConnectivityStep.Rendezvous => "The peer retries automatically. To connect now, join a circle with a ticket, or run 'hyperspace connect'.",
+                + $"down, {(suggestTicket ? "join a circle with a ticket, or " : "")}set HYPERSPACE_PUBLIC_BOOTSTRAP to other nodes.",
+            ConnectivityStep.Rendezvous => "The peer retries automatically. "
+                + $"To connect now, {(suggestTicket ? "join a circle with a ticket, or " : "")}run 'hyperspace connect'.",
             ConnectivityStep.Mdns => "Allow multicast on UDP port 5353 in this machine's firewall.",
             ConnectivityStep.Reservation => $"{forward} Alternatively, start the peer with --relay and the address of a publicly reachable peer.",
             _ => $"{forward} Alternatively, add a publicly reachable peer to your circle, which then relays without limits.",
@@ -105,5 +117,6 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
 
     private static bool IsPrivate(Multiaddr address) => IpGroup.GetIpAddress(address) is { } ip && !PublicAddress.IsPublic(ip);
 
-    private string Describe(ConnectivityResult failure) => $"Failing step: {GetName(failure.Step)}. {GetProblem(failure)} {GetRemedy(failure.Step)}";
+    private string Describe(ConnectivityResult failure) =>
+        $"Failing step: {GetName(failure.Step)}. {GetProblem(failure)} {GetRemedy(failure.Step, suggestTicket: false)}";
 }

@@ -48,6 +48,9 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         RpcMethods.MemoryPut,
     ];
 
+    /// <summary>The source that is completed when the actors have registered their RPC handlers.</summary>
+    public required TaskCompletionSource HandlersRegistered { get; init; }
+
     public static NetworkProtocols Create(
         ISwitch network,
         Libp2pSwitch connections,
@@ -81,8 +84,10 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             Validators = validators.Records,
         };
         var table = new RoutingTableFile(options.DataDirectory, options.JoinsNetwork ? RoutingTableFile.NetworkFileName : RoutingTableFile.FileName);
+        var handlersRegistered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var rpc = new RpcOptions
         {
+            HandlersRegistered = handlersRegistered.Task,
             RootTraceMethods = TracedMethods,
             BulkMethods = BulkMethods,
             ExplainOpenFailure = options.JoinsNetwork ? ExplainFailedCall : null,
@@ -93,10 +98,13 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             new KademliaService(network, kademlia, time, store: table, logger: loggers.CreateLogger<KademliaService>()),
             new RpcService(network, rpc, time, loggers.CreateLogger<RpcService>()),
             new PeerReachability(connections, options, identity.Keys, directory, time, loggers)
-        );
+        )
+        {
+            HandlersRegistered = handlersRegistered,
+        };
 
         string ExplainFailedCall(PeerId peer, string error) =>
-            new ConnectivityAdvice(connections.Connectivity.Results, connections.ListenAddresses).ExplainFailedCall(
+            new ConnectivityAdvice(connections.Connectivity.Results, connections.ListenAddresses, options).ExplainFailedCall(
                 peer,
                 connections.GetPath(peer),
                 connections.Find(peer)?.Addresses ?? [],

@@ -125,6 +125,7 @@ public static class TransportExtensions
                     resolver.GetService<ILoggerFactory>()
                 );
                 var directory = resolver.GetService<IPeerDirectory>();
+                resolver.GetService<NetworkProtocols>().HandlersRegistered.TrySetResult();
                 system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options, directory, loggers)), "bootstrap");
                 resolver.GetService<PublicRendezvous>().Join();
                 resolver.GetService<NetworkProtocols>().Reachability.StartMdns();

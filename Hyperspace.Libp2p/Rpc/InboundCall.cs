@@ -70,6 +70,15 @@ internal sealed class InboundCall(
                 cancellationToken = CancellationToken.None;
             }
 
+            if (!options.HandlersRegistered.IsCompleted && !handlers.ContainsKey(request.Method))
+            {
+                await options.HandlersRegistered.WaitAsync(options.RequestTimeout, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!options.HandlersRegistered.IsCompleted)
+                {
+                    throw new RpcException(RpcStatus.Unavailable, "The peer is still starting. Try again shortly.");
+                }
+            }
+
             var handler = handlers.GetValueOrDefault(request.Method)
                 ?? throw new RpcException(RpcStatus.Unimplemented, $"The peer does not implement method '{request.Method}'.");
             await RunAsync(request, handler, stopping, cancellationToken).ConfigureAwait(false);

@@ -35,6 +35,12 @@ public sealed record RpcOptions
     /// </summary>
     public Func<PeerId, string, string>? ExplainOpenFailure { get; init; }
 
+    /// <summary>
+    /// A task that completes when the application has registered all its handlers. Until then, a call to an unknown method waits for up to
+    /// <see cref="RequestTimeout"/>, because the caller would take <see cref="RpcStatus.Unimplemented"/> as final.
+    /// </summary>
+    public Task HandlersRegistered { get; init; } = Task.CompletedTask;
+
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;
 }

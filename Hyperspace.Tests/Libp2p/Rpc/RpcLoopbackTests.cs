@@ -65,6 +65,26 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Call_that_arrives_before_its_handler_is_registered_waits_for_it()
+    {
+        await using var starting = await TestSwitch.StartAsync();
+        var registered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var rpc = new RpcService(starting.Switch, new RpcOptions { HandlersRegistered = registered.Task, RequestTimeout = Deadline });
+        rpc.Handle("early", (call, token) => EchoAsync(call.Payload));
+        await _caller.Switch.DialAsync(starting.Address);
+        var late = _client.CallUnaryAsync(starting.PeerId, "late", new byte[] { 7 }, Deadline);
+        var unknown = _client.CallUnaryAsync(starting.PeerId, "unknown", default, Deadline);
+        await Eventually.TrueAsync(() => rpc.InboundCalls == 2);
+        await _client.CallUnaryAsync(starting.PeerId, "early", default, Deadline);
+
+        rpc.Handle("late", (call, token) => EchoAsync(call.Payload));
+        registered.SetResult();
+
+        Assert.Equal(new byte[] { 7 }, (await late).ToArray());
+        Assert.Equal(RpcStatus.Unimplemented, (await Assert.ThrowsAsync<RpcException>(() => unknown)).Status);
+    }
+
+    [Fact]
     public async Task Handler_receives_the_peer_id_of_the_caller() =>
         Assert.Equal(_caller.PeerId.Bytes.ToArray(), (await _client.CallUnaryAsync(Callee, "who", default, Deadline)).ToArray());
 
