@@ -12,12 +12,14 @@ namespace Hyperspace.Libp2p.Switch;
 /// <param name="transportFor">Returns the transport that can dial an address, or null.</param>
 /// <param name="upgrader">Upgrades dialed connections.</param>
 /// <param name="mayPunch">Returns whether a hole punch with a peer may follow.</param>
+/// <param name="isOwnAddress">Returns whether this peer itself listens at an address.</param>
 /// <param name="stopped">A token that is canceled when the switch shuts down.</param>
 internal sealed class Dialer(
     SwitchOptions options,
     Func<Multiaddr, ITransport?> transportFor,
     ConnectionUpgrader upgrader,
     Func<PeerId, bool> mayPunch,
+    Func<Multiaddr, bool> isOwnAddress,
     CancellationToken stopped
 ) : IDisposable
 {
@@ -121,6 +123,12 @@ internal sealed class Dialer(
 
     private async Task<UpgradedConnection> AttemptAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
+        // Peers on different machines often have the same loopback or private address and port.
+        if (expected is not null && isOwnAddress(address))
+        {
+            throw new IOException($"Cannot dial {expected} at {address}: this peer itself listens at that address.");
+        }
+
         var started = options.TimeProvider.GetTimestamp();
         try
         {

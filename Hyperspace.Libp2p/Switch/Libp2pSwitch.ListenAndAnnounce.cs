@@ -100,6 +100,15 @@ public sealed partial class Libp2pSwitch
         ListenAddressesChanged?.Invoke();
     }
 
+    // All clients of a relay share its circuit address.
+    private bool IsListeningAt(Multiaddr address)
+    {
+        lock (_gate)
+        {
+            return !address.IsRelayed && _listeners.Exists(listener => listener.Addresses.Contains(address));
+        }
+    }
+
     private Task<ITransportListener> OpenListenerAsync(Multiaddr address, CancellationToken cancellationToken)
     {
         // Listening at a relay dials the relay.

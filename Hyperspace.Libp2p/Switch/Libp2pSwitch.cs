@@ -60,7 +60,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         );
         _handlers = new ProtocolHandlers(options.NegotiationTimeout, options.TimeProvider, _logger);
         _upgrader = new ConnectionUpgrader(options);
-        _dialer = new Dialer(options, FindDialTransport, _upgrader, IsBehindRelay, _stopped);
+        _dialer = new Dialer(options, FindDialTransport, _upgrader, IsBehindRelay, IsListeningAt, _stopped);
         _inboundLimiter = new InboundConnectionLimiter(
             new InboundLimits(options.InboundUpgradesPerSecond, options.MaxInboundUpgrades),
             new InboundLimits(options.InboundUpgradesPerSecondPerIp, options.MaxInboundUpgradesPerIp),

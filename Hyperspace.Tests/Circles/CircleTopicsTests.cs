@@ -111,6 +111,13 @@ public sealed class CircleTopicsTests : IDisposable
         Assert.Equal([addresses[1], addresses[^3], addresses[^1]], parsed.Take(3));
     }
 
+    [Theory]
+    [InlineData("/ip4/127.0.0.1/tcp/7421 /ip6/::1/tcp/7421 /ip4/192.168.1.2/tcp/7421", "/ip4/192.168.1.2/tcp/7421")]
+    [InlineData("/ip4/127.0.0.1/tcp/7421 /ip6/::1/tcp/7421", "/ip4/127.0.0.1/tcp/7421 /ip6/::1/tcp/7421")]
+    [InlineData("/ip4/127.0.0.1/tcp/7000 /ip4/192.168.1.2/tcp/7421", "/ip4/192.168.1.2/tcp/7421 /ip4/127.0.0.1/tcp/7000")]
+    public void Ticket_contains_a_loopback_address_only_if_its_port_has_no_other_address(string listening, string expected) =>
+        Assert.Equal(expected, string.Join(' ', MemberProfiles.ParseAddresses([.. Tickets.SelectAddresses(listening.Split(' ').Select(Multiaddr.Parse))])));
+
     private PeerId Admit()
     {
         var peer = KeyPair.Generate().PeerId;

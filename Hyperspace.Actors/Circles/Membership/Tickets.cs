@@ -18,8 +18,13 @@ internal static class Tickets
     /// <summary>Selects the addresses for a ticket, so that it covers every route to the inviter and stays short.</summary>
     public static IEnumerable<ByteString> SelectAddresses(IEnumerable<Multiaddr> addresses)
     {
+        // On another machine, a loopback address leads to the wrong peer. A peer on this machine can use the listener's other addresses.
+        var all = addresses.ToList();
+        var sharedPorts = all.Where(a => !a.IsRelayed && !PublicAddress.IsLoopback(a)).Select(a => a.GetValue("tcp")).ToHashSet();
+        all.RemoveAll(a => !a.IsRelayed && PublicAddress.IsLoopback(a) && sharedPorts.Contains(a.GetValue("tcp")));
+
         var remaining = CircleLimits.MaxTicketAddressBytes;
-        foreach (var address in AddressRanking.Diversify(addresses).Where(address => address.Bytes.Length + 2 <= remaining))
+        foreach (var address in AddressRanking.Diversify(all).Where(address => address.Bytes.Length + 2 <= remaining))
         {
             remaining -= address.Bytes.Length + 2;
             yield return ByteString.CopyFrom(address.Bytes.Span);

@@ -40,6 +40,15 @@ public class ListenPortTests
     }
 
     [Fact]
+    public async Task Own_listen_address_is_not_dialed_for_another_peer()
+    {
+        await using var alice = await TestSwitch.StartAsync();
+        await using var bob = await TestSwitch.StartAsync();
+        var failure = await Assert.ThrowsAsync<IOException>(() => alice.Switch.DialAsync(alice.Address.WithoutPeer().WithPeer(bob.PeerId)));
+        Assert.EndsWith("this peer itself listens at that address.", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Peer_with_a_relay_address_is_dialed_from_another_port()
     {
         await using var alice = await TestSwitch.StartAsync(o => o with { IsPublic = _ => true });
