@@ -15,7 +15,9 @@ public class UnreachableProviderTests
         await pair.UntilAsync("the payer has detected the disconnect", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count == 0);
         for (var i = 2; i < 5; i++)
         {
-            Assert.Equal("PEER_UNREACHABLE", (await Assert.ThrowsAsync<CommandException>(() => pair.InvokeAsync(session, i))).Code);
+            var failure = await Assert.ThrowsAsync<CommandException>(() => pair.InvokeAsync(session, i));
+            Assert.Equal("PEER_UNREACHABLE", failure.Code);
+            Assert.Matches("Nothing was (signed or )?paid", failure.Message);
         }
 
         var budget = (await pair.SessionAsync(session))["budget"]!;

@@ -2,8 +2,12 @@ using System.Collections.Concurrent;
 using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
@@ -55,6 +59,13 @@ public sealed class NeighborTests
             guest.Get<IRpc>().CallUnaryAsync(PeerId.Parse(host.Id), RpcMethods.CapabilitiesGet, default, Deadline);
 
         Assert.Equal(RpcStatus.PermissionDenied, (await Assert.ThrowsAsync<RpcException>(GetCapabilitiesAsync)).Status);
+        var rpc = guest.Get<IRpc>();
+        var payee = new PayeeClient((peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline), Deadline);
+        var denial = PayeeClient.Explain((await payee.GetTermsAsync(host.Id, "USDC", 0)).Failure!, "pay");
+        Assert.Equal(ErrorCodes.OperationDenied, denial.Code);
+        Assert.DoesNotContain("Try again", denial.Message, StringComparison.Ordinal);
+        var attempt = await RemoteCallAttempt.SendAsync(rpc, PeerId.Parse(host.Id), new(), Currency.Usdc, Deadline, () => { }, CancellationToken.None);
+        Assert.Equal((ErrorCodes.OperationDenied, PaymentOutcome.Refused), (attempt.ToRefusal("").Code, attempt.Payment));
         Assert.Empty(host.Get<ISwitch>().ConnectedPeers);
         Assert.DoesNotContain(guest.Wiretap.Read(), stream => stream.Protocol != RpcService.ProtocolId && stream.Content.Length > 0);
 

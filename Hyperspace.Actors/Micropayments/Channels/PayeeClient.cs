@@ -12,17 +12,29 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// </summary>
 internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
 {
+    /// <summary>Returns the refusal for a failure of <see cref="GetTermsAsync"/>. It advises a retry unless the payee denied the request.</summary>
+    /// <param name="failure">The failure.</param>
+    /// <param name="action">The action that failed, as a phrase that follows "Could not".</param>
+    public static Refusal Explain(Refusal failure, string action) =>
+        failure with
+        {
+            Message =
+                failure.Code == ErrorCodes.OperationDenied
+                    ? $"The payee denied the request. Nothing was signed or paid. Reason: {Truncation.ToLength(failure.Message, 500)}"
+                    : $"Could not {action}. Nothing was signed or paid. Try again. Reason: {failure.Message}",
+        };
+
     /// <summary>
     /// Requests the payee's payment terms for a chain, or the payee's preferred terms if the chain ID is 0. The request can also ask for a list of the channels
     /// between this peer and the payee.
     /// </summary>
-    public Task<(ChannelTermsReply? Reply, string? Failure)> GetTermsAsync(
+    public Task<(ChannelTermsReply? Reply, Refusal? Failure)> GetTermsAsync(
         string payeePeerId,
         string currency,
         ulong chainId,
         ChannelsQuery? channels = null
     ) =>
-        CallAsync(
+        SendAsync(
             payeePeerId,
             RpcMethods.ChannelTerms,
             new ChannelTermsQuery
@@ -77,6 +89,13 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
     private async Task<(T? Reply, string? Failure)> CallAsync<T>(string peer, string method, IMessage request, MessageParser<T> parser)
         where T : class, IMessage<T>
     {
+        var (reply, failure) = await SendAsync(peer, method, request, parser).ConfigureAwait(false);
+        return (reply, failure?.Message);
+    }
+
+    private async Task<(T? Reply, Refusal? Failure)> SendAsync<T>(string peer, string method, IMessage request, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
         try
         {
             var frame = await call(PeerId.Parse(peer), method, request.ToByteArray(), deadline).ConfigureAwait(false);
@@ -86,7 +105,8 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
         {
-            return (null, e.Message);
+            var isDenied = e is RpcException { Status: RpcStatus.PermissionDenied };
+            return (null, new Refusal(isDenied ? ErrorCodes.OperationDenied : ErrorCodes.PeerUnreachable, e.Message));
         }
     }
 }

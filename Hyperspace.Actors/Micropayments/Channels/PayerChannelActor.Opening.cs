@@ -47,13 +47,7 @@ internal sealed partial class PayerChannelActor
         await _payer.Payees.GetTermsAsync(State.Payee, pay.Terms.Currency, pay.Terms.ChainId).ConfigureAwait(false) switch
         {
             ({ } reply, _) => new CreditReceived(reply.Credit),
-            (null, var failure) => new OpenFailed(
-                new Refusal(
-                    ErrorCodes.PeerUnreachable,
-                    $"Could not ask the payee how much credit is available. Nothing was signed. Try again. Reason: {failure}"
-                ),
-                IsRefusedByPayee: false
-            ),
+            (null, var failure) => new OpenFailed(PayeeClient.Explain(failure!, "ask the payee how much credit is available"), IsRefusedByPayee: false),
         };
 
     /// <summary>Funds the first queued payment, either by topping up the deposit or by opening a channel. Returns a refusal if neither is possible.</summary>
@@ -116,10 +110,7 @@ internal sealed partial class PayerChannelActor
                 new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to provide payment terms: {Truncate(refused.RefusedMessage)}"),
                 IsRefusedByPayee: false
             ),
-            (null, var failure) => new OpenFailed(
-                new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the payment terms from the payee. Nothing was signed. Try again. Reason: {failure}"),
-                IsRefusedByPayee: false
-            ),
+            (null, var failure) => new OpenFailed(PayeeClient.Explain(failure!, "get the payment terms from the payee"), IsRefusedByPayee: false),
         };
 
     private void Propose(TermsReceived received)

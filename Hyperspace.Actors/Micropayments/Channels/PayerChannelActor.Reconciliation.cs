@@ -55,7 +55,7 @@ internal sealed partial class PayerChannelActor
         {
             _isOpening = true;
             var query = State.CreateReconciliationQuery();
-            ReconcileAsync(State, query).PipeTo(Self, failure: e => new ChannelsReported(query, null, e.Message));
+            ReconcileAsync(State, query).PipeTo(Self, failure: e => new ChannelsReported(query, null, new Refusal(ErrorCodes.PeerUnreachable, e.Message)));
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed partial class PayerChannelActor
 
             if (readError is not null)
             {
-                return new ChannelsReported(query, null, readError.Message);
+                return new ChannelsReported(query, null, new Refusal(ErrorCodes.PeerUnreachable, readError.Message));
             }
 
             if (state.ApplyEscrowState(channel, escrowChannel) is { } verified)
@@ -101,19 +101,16 @@ internal sealed partial class PayerChannelActor
             .Get<ActorKeys.Channels>()
             .Ask<object>(new ChannelListCommands.AddPayer(state.ChannelKey), ChannelLimits.AskTimeout)
             .ConfigureAwait(false);
-        return listed is Refusal refusal ? new ChannelsReported(query, null, refusal.Message) : new ChannelsReported(query, reply, null);
+        return listed is Refusal refusal
+            ? new ChannelsReported(query, null, refusal with { Code = ErrorCodes.PeerUnreachable })
+            : new ChannelsReported(query, reply, null);
     }
 
     private void OnChannelsReported(ChannelsReported reported)
     {
         if (reported.Reply is not { } reply)
         {
-            OnReconciliationFailed(
-                new Refusal(
-                    ErrorCodes.PeerUnreachable,
-                    $"Could not compare this peer's channel records with the payee's records. Nothing was signed. Try again. Reason: {reported.Failure}"
-                )
-            );
+            OnReconciliationFailed(PayeeClient.Explain(reported.Failure!, "compare this peer's channel records with the payee's records"));
             return;
         }
 
@@ -227,5 +224,5 @@ internal sealed partial class PayerChannelActor
     /// A message that carries the payee's list of channels, so that the payer can compare the list with its own records. The reply in the message is null if
     /// the list could not be fetched.
     /// </summary>
-    private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, string? Failure) : INotInfluenceReceiveTimeout;
+    private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, Refusal? Failure) : INotInfluenceReceiveTimeout;
 }

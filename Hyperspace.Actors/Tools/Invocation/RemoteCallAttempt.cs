@@ -51,7 +51,7 @@ internal sealed record RemoteCallAttempt(
         StringComparer.Ordinal
     );
 
-    /// <summary>Whether the call was never sent, so that the provider neither ran the tool nor was paid.</summary>
+    /// <summary>Whether the call was never sent or was denied unread, so that the provider neither ran the tool nor was paid.</summary>
     public bool IsUnsent { get; init; }
 
     /// <summary>Whether the provider accepted or refused the call's voucher. The value is <c>Unknown</c> if the response does not reveal which.</summary>
@@ -133,6 +133,10 @@ internal sealed record RemoteCallAttempt(
                     Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider closed the response stream without returning a result."),
                 }
                 : attempt;
+        }
+        catch (RpcException e) when (e.Status == RpcStatus.PermissionDenied && attempt is { Receipt: null, Outcome: null })
+        {
+            return attempt with { Failure = new Refusal(ErrorCodes.OperationDenied, $"The provider denied the call: {e.Message}"), IsUnsent = true };
         }
         catch (RpcException e)
         {

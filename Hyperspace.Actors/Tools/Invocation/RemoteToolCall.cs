@@ -106,7 +106,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     /// </summary>
     private Task<Refusal> ReleaseFailedAttemptAsync(RemoteCallAttempt attempt)
     {
-        var (cause, mayHaveRun) = (attempt.ToRefusal(NoResultMessage), attempt is { Refused: null, IsUnsent: false });
+        var (cause, mayHaveRun) = (ToUnpaidRefusal(attempt, NoResultMessage), attempt is { Refused: null, IsUnsent: false });
         return ReleaseAsync(mayHaveRun && Command.IdempotencyKey is not null ? cause with { Message = $"{cause.Message} {RetryAdvice}" } : cause, mayHaveRun);
     }
 
@@ -197,7 +197,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             respond(
                 attempt.Outcome is { } freeOutcome
                     ? await CommitAsync(ToolRunResult.FromOutcome(freeOutcome), Amount.Zero(price.Currency), receipt: null).ConfigureAwait(false)
-                    : await ReleaseAsync(attempt.ToRefusal("The provider did not accept the payment.")).ConfigureAwait(false)
+                    : await ReleaseAsync(ToUnpaidRefusal(attempt, "The provider did not accept the payment.")).ConfigureAwait(false)
             );
             return;
         }
@@ -401,6 +401,15 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         var advice = Command.IdempotencyKey is null ? "" : " " + RetryAdvice;
         return ToolRunResult.Failure(cause.Code, $"The provider accepted the payment, but the result was lost. {cause.Message}{advice}");
     }
+
+    /// <summary>Returns the refusal for an attempt that cost nothing. A transport error does not reveal that by itself.</summary>
+    private static Refusal ToUnpaidRefusal(RemoteCallAttempt attempt, string fallbackMessage) =>
+        attempt.Failure is { } failure && (attempt.IsUnsent || failure.Code == ErrorCodes.PeerUnreachable)
+            ? failure with
+            {
+                Message = $"{failure.Message} Nothing was paid.",
+            }
+            : attempt.ToRefusal(fallbackMessage);
 
     private static Refusal CreatePaymentRequired(Amount price) =>
         new(

@@ -266,6 +266,10 @@ internal sealed class RemoteToolStream(
 
             return new Refusal(ErrorCodes.PeerUnreachable, "The provider closed the stream without a final status.");
         }
+        catch (RpcException e) when (e.Status == RpcStatus.PermissionDenied && _tokenCount == 0)
+        {
+            return new Refusal(ErrorCodes.OperationDenied, $"The provider denied the call: {e.Message}");
+        }
         catch (RpcException e)
         {
             return deadline.IsCancellationRequested

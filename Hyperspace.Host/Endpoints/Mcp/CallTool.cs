@@ -289,6 +289,11 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
                 error.Code,
                 error
             ),
+            ErrorCodes.PeerUnreachable => new HyperspaceException(
+                $"{(isStranger ? StrangerTools.Mark(error) : error).Message}\nRepeat the call later, or call find_tools to choose another tool.",
+                error.Code,
+                error
+            ),
             _ => isStranger ? StrangerTools.Mark(error) : error,
         };
 

@@ -43,6 +43,14 @@ public class CallToolTests
         Assert.NotEqual(api.Keys[1], api.Keys[2]);
     }
 
+    [Fact]
+    public async Task Unreachable_provider_is_reported_with_advice_outside_the_quoted_reason()
+    {
+        var api = new ScriptedApi(new HyperspaceException("Offline. Nothing was paid.", ErrorCodes.PeerUnreachable));
+        var error = await Assert.ThrowsAsync<HyperspaceException>(() => CallAsync(api));
+        Assert.EndsWith("Nothing was paid.\nRepeat the call later, or call find_tools to choose another tool.", error.Message, StringComparison.Ordinal);
+    }
+
     private static Task CallAsync(ScriptedApi api) =>
         new CallTool(new AgentCaller(null!, new Circles.FakePeerDirectory(), null!, null!, "run")).CallAsync(
             api.Run,
