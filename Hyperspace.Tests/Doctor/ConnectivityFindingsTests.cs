@@ -56,6 +56,27 @@ public sealed class ConnectivityFindingsTests
     }
 
     [Fact]
+    public void Remedy_names_the_setting_that_causes_the_failure()
+    {
+        var off = Snapshot("ExternalAddress") with { Options = Joining with { Network = NetworkMode.Off } };
+        Assert.StartsWith("The network mode 'off' disables port mapping", Assert.Single(ConnectivityFindings.Check(off)).Remedy, StringComparison.Ordinal);
+        var custom = Snapshot("-Bootstrap") with { Options = Joining with { PublicBootstrap = [Multiaddr.Parse($"{Lan}/p2p/{Id}")] } };
+        Assert.StartsWith(
+            "Check the addresses and peer IDs in HYPERSPACE_PUBLIC_BOOTSTRAP",
+            Assert.Single(ConnectivityFindings.Check(custom)).Remedy,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public void Isolated_member_of_a_circle_is_told_which_members_are_unreachable() =>
+        Assert.StartsWith(
+            "No member of your circles is reachable: a, b, c, d, e and 1 more.",
+            Assert.Single(ConnectivityFindings.Check(Snapshot("Reservation") with { Members = ["f", "e", "d", "c", "b", "a"] })).Problem,
+            StringComparison.Ordinal
+        );
+
+    [Fact]
     public void Zero_peers_is_degraded_unless_the_network_is_off_or_loopback_only()
     {
         var alone = Snapshot("Reservation");
@@ -93,6 +114,7 @@ public sealed class ConnectivityFindingsTests
         var message = new ConnectivityAdvice(Parse(steps), []).ExplainFailedCall(PeerId.Parse(Id), null, addresses, $"Failed to dial {Lan}.");
         Assert.StartsWith($"Cannot connect to {Id}. Failing step: {expected}", message, StringComparison.Ordinal);
         Assert.DoesNotContain("192.168", message, StringComparison.Ordinal);
+        Assert.DoesNotContain("ticket", message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -40,6 +40,11 @@ public sealed class NetworkStatusTests(PeerProcessFixture other) : IClassFixture
             var status = (await Cli.RunAsync(null, "status", "--data", peer.DataDirectory)).Output;
             Assert.Matches($"peer 1 +{other.PeerId}: lan, ", status);
             Assert.Matches(@"network +public \(not joined", status);
+            Assert.Matches(@"(?s)\nnetwork [^\n]+\nreachable .+\npeer 1 .+\nlisten ", status);
+            await peer.CallAsync("circle.create", new() { ["name"] = "team" });
+            var invite = await Cli.RunAsync(null, "circle", "invite", "team", "--data", peer.DataDirectory);
+            Assert.Contains("the ticket works only on this machine", invite.Errors, StringComparison.Ordinal);
+            Assert.StartsWith("hscircle1", invite.Output, StringComparison.Ordinal);
 
             // Each automatic service records its result or contacts the bootstrap node as soon as it starts.
             Assert.DoesNotContain(peer.Services.GetRequiredService<Libp2pSwitch>().Connectivity.Results, result =>
@@ -77,6 +82,17 @@ public sealed class NetworkStatusTests(PeerProcessFixture other) : IClassFixture
             expected,
             NetworkText.DescribeReachability(new NetworkStatus("public", false, reachability, new string[relays], [new NetworkStep("natType", true, "")]))
         );
+
+    [Theory]
+    [InlineData("public", "unknown (the public network is unreachable)", "hyperspace doctor")]
+    [InlineData("off", "not tested (the network mode is 'off')", "hyperspace network public")]
+    public void Peer_outside_the_network_explains_its_reachability_and_warns_about_its_tickets(string mode, string reachability, string remedy)
+    {
+        var network = new NetworkStatus(mode, false, "unknown", [], mode == "off" ? [] : [new NetworkStep("bootstrap", false, "")]);
+        Assert.Equal(reachability, NetworkText.DescribeReachability(network));
+        Assert.Contains(remedy, NetworkText.GetTicketWarning(network, ["/ip4/192.168.1.2/tcp/7421"]), StringComparison.Ordinal);
+        Assert.Null(NetworkText.GetTicketWarning(network, ["/ip4/192.168.1.2/tcp/7421", "/ip4/11.1.0.2/tcp/7421"]));
+    }
 
     [Fact]
     public void Relayed_connection_is_described_with_its_limit_relay_and_round_trip_time() =>

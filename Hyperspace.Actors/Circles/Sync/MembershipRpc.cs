@@ -86,10 +86,11 @@ internal sealed class MembershipRpc(
         }
         catch (RpcException e)
         {
-            return new Refusal(
-                ErrorCodes.PeerUnreachable,
-                $"Failed to reach the inviter {inviter}: {e.Message} Check that its peer is running and reachable, then retry with the same ticket."
-            );
+            var remedy = MemberProfiles.ParseAddresses(ticket.Addresses).Any(AddressRanking.IsGlobal)
+                ? "Check that its peer is running and reachable, then retry with the same ticket."
+                : "The ticket contains only local addresses. If the inviter is on another network, it was offline or its network mode was 'off': "
+                    + "ask for a new ticket. Otherwise, check that its peer is running, then retry with the same ticket.";
+            return new Refusal(ErrorCodes.PeerUnreachable, $"Failed to reach the inviter {inviter}: {e.Message} {remedy}");
         }
 
         return reply.ErrorCode.Length > 0

@@ -15,6 +15,8 @@ internal static class ConnectivityFindings
     /// <summary>The time after the start during which having no peers is only a warning.</summary>
     public static readonly TimeSpan JoinGracePeriod = TimeSpan.FromSeconds(30);
 
+    private const int MaxNamedMembers = 5;
+
     /// <summary>Returns the names of the checks that passed.</summary>
     public static IEnumerable<string> ListPassed(NetworkSnapshot state) =>
         [
@@ -25,7 +27,7 @@ internal static class ConnectivityFindings
     /// <summary>Returns the problems that keep this peer from finding other peers or from being reached.</summary>
     public static IEnumerable<Finding> Check(NetworkSnapshot state)
     {
-        var advice = new ConnectivityAdvice(state.Steps, state.Addresses);
+        var advice = new ConnectivityAdvice(state.Steps, state.Addresses, state.Options);
         return ((Finding?[])[CheckJoin(state, advice), CheckPeers(state, advice), .. CheckReach(state, advice)]).OfType<Finding>();
     }
 
@@ -52,6 +54,17 @@ internal static class ConnectivityFindings
         if (state.Uptime < JoinGracePeriod)
         {
             return Findings.Warning("peers", "No peers are connected yet. The peer has just started and is still searching.", "Try again in a few seconds.");
+        }
+
+        if (state.Members.Count > 0)
+        {
+            var names = string.Join(", ", state.Members.Order(StringComparer.Ordinal).Take(MaxNamedMembers));
+            var more = state.Members.Count > MaxNamedMembers ? $" and {state.Members.Count - MaxNamedMembers} more" : "";
+            return Findings.Broken(
+                "peers",
+                $"No member of your circles is reachable: {names}{more}. The peer keeps searching.",
+                "Check that a member's peer is running. If it is, run 'hyperspace doctor' on that machine."
+            );
         }
 
         return state.Options.Network == NetworkMode.Circles

@@ -1,4 +1,6 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Switch;
@@ -10,8 +12,16 @@ namespace Hyperspace.Host.Api.Health;
 /// <param name="neighbours">The view that contains only Hyperspace peers.</param>
 /// <param name="network">The switch, which also has connections to infrastructure nodes.</param>
 /// <param name="autoNat">The source of the reachability verdict.</param>
+/// <param name="directory">The source of the circles' members.</param>
 /// <param name="time">The time provider.</param>
-internal sealed class NetworkMonitor(PeerOptions options, ISwitch neighbours, Libp2pSwitch network, AutoNatClient autoNat, TimeProvider time)
+internal sealed class NetworkMonitor(
+    PeerOptions options,
+    ISwitch neighbours,
+    Libp2pSwitch network,
+    AutoNatClient autoNat,
+    IPeerDirectory directory,
+    TimeProvider time
+)
 {
     private readonly long _startedAt = time.GetTimestamp();
 
@@ -27,7 +37,15 @@ internal sealed class NetworkMonitor(PeerOptions options, ISwitch neighbours, Li
             network.ListenAddresses,
             network.Connectivity.Results,
             time.GetElapsedTime(_startedAt)
-        );
+        )
+        {
+            Members =
+            [
+                .. from id in directory.Circles.SelectMany(circle => circle.Members).Distinct()
+                where directory.GetRelation(id) == PeerRelation.Member
+                select directory.GetDisplayName(id) ?? id,
+            ],
+        };
     }
 
     /// <summary>Returns the connected Hyperspace peers, including those on limited circuits, with the path that calls to each peer take.</summary>

@@ -24,6 +24,9 @@ internal sealed record NetworkSnapshot(
     TimeSpan Uptime
 )
 {
+    /// <summary>The display names of the other members of this peer's circles.</summary>
+    public IReadOnlyList<string> Members { get; init; } = [];
+
     /// <summary>Whether this peer should have found other peers but has none.</summary>
     public bool IsIsolated => Options.JoinsNetwork && Peers == 0;
 

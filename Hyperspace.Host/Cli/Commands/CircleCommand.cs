@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -47,8 +49,9 @@ internal static class CircleCommand
         var expires = new Option<string?>("--expires") { Description = "The ticket's lifetime, such as 30m, 12h or 7d (default: 24h)." };
         var reusable = new Option<bool>("--reusable") { Description = "Admit any number of peers, such as servers or CI jobs (default: one peer)." };
         return new Command("invite", "Print a ticket that admits a peer to a circle.") { name, expires, reusable }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
+            async (parsed, client, ct) =>
+            {
+                var invitation = await client.CallAsync(
                     "circle.invite",
                     new JsonObject
                     {
@@ -57,7 +60,18 @@ internal static class CircleCommand
                         ["reusable"] = parsed.GetValue(reusable),
                     },
                     ct
-                ),
+                );
+                var info = await client.CallAsync("node.info", null, ct);
+                if (
+                    info!["network"].Deserialize<Client.Api.NetworkStatus>(ApiJson.Options) is { } network
+                    && NetworkText.GetTicketWarning(network, info["listen"]!.AsArray().Select(address => (string)address!)) is { } warning
+                )
+                {
+                    await Console.Error.WriteLineAsync(warning);
+                }
+
+                return invitation;
+            },
             (parsed, invitation) =>
             {
                 // Only the ticket goes to stdout, so that a script can capture it.

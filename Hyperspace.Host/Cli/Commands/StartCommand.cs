@@ -206,7 +206,7 @@ internal static class StartCommand
             Console.Out.WriteLine($"akka    {remote}");
         }
 
-        Console.Out.WriteLine("Press Ctrl-C to stop the peer.");
+        Console.Out.WriteLine(BackgroundPeer.IsCurrentProcess ? "Run 'hyperspace stop' to stop the peer." : "Press Ctrl-C to stop the peer.");
     }
 
     /// <summary>Cancels the token source when stdin closes. Uses a dedicated thread, because console reads block even through the async methods.</summary>

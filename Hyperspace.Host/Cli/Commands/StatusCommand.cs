@@ -15,6 +15,21 @@ internal static class StatusCommand
 {
     private const int MaxListedPeers = 10;
 
+    // These fields precede the addresses and counters.
+    private static readonly string[] LeadingFields =
+    [
+        "peerId",
+        "displayName",
+        "circles",
+        "network",
+        "reachable",
+        "health",
+        "problems",
+        "warnings",
+        "connectedPeers",
+        "more peers",
+    ];
+
     public static Command Create() =>
         new Command("status", "Show the peer's identity and status.").WithApiCall(
             async (_, client, ct) =>
@@ -76,7 +91,7 @@ internal static class StatusCommand
         }
 
         var inProgress = info["underway"].Deserialize<IReadOnlyList<LongWork>>(ApiJson.Options)!;
-        var findings = info["findings"]!.AsArray().Count;
+        var findings = info["findings"]!.AsArray();
         info.AsObject().Remove("underway");
         info.AsObject().Remove("findings");
         if (inProgress.Count > 0)
@@ -84,9 +99,11 @@ internal static class StatusCommand
             info["underway"] = LongRunningWork.Format(inProgress);
         }
 
-        if (findings > 0)
+        if (findings.Count > 0)
         {
-            info["problems"] = $"{findings} (run 'hyperspace doctor' for details)";
+            // A warning does not affect the health.
+            var label = findings.All(finding => (string?)finding!["severity"] == "warning") ? "warnings" : "problems";
+            info[label] = $"{findings.Count} (run 'hyperspace doctor' for details)";
         }
 
         foreach (var (index, peer) in peers.OrderBy(peer => (string?)peer!["relation"] != "member").Take(MaxListedPeers).Index())
@@ -100,6 +117,12 @@ internal static class StatusCommand
             info["more peers"] = $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)";
         }
 
-        Print.Fields(info);
+        Print.Fields(new JsonObject(info.AsObject().OrderBy(field => GetRank(field.Key)).Select(f => KeyValuePair.Create(f.Key, f.Value?.DeepClone()))));
+
+        int GetRank(string name) =>
+            Array.IndexOf(LeadingFields, name) is >= 0 and var rank ? rank
+            : health["parts"]![name]?["reason"] is not null ? Array.IndexOf(LeadingFields, "health")
+            : name.StartsWith("peer ", StringComparison.Ordinal) ? Array.IndexOf(LeadingFields, "connectedPeers")
+            : LeadingFields.Length;
     }
 }

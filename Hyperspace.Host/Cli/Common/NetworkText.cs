@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -26,8 +27,21 @@ internal static class NetworkText
                 + (network.Steps.Any(step => step is { Step: "natType", Ok: true }) ? ", then directly by hole punching" : ""),
             { LoopbackOnly: true } => "only from this machine",
             { Reachability: "private" } => "only from the local network (behind a NAT or firewall, without a relay)",
+            { Mode: "off" } => "not tested (the network mode is 'off')",
+            _ when IsOffline(network) => "unknown (the public network is unreachable)",
             _ => "not tested yet",
         };
+
+    /// <summary>Returns a warning if a ticket with this peer's addresses cannot be used from another network, or null.</summary>
+    public static string? GetTicketWarning(NetworkStatus network, IEnumerable<string> addresses) =>
+        addresses.Select(Multiaddr.Parse).Any(AddressRanking.IsGlobal) ? null
+        : network.LoopbackOnly ? "Warning: this peer listens only on loopback, so the ticket works only on this machine."
+        : "Warning: the ticket contains only local addresses, so peers on other networks cannot join with it now. "
+            + (
+                network.Mode == "off"
+                    ? "The network mode is 'off'. To invite them, run 'hyperspace network public' or 'hyperspace network circles', and restart the peer."
+                    : "This peer has no relay or public address. Run 'hyperspace doctor' for the cause."
+            );
 
     /// <summary>Describes the path of an item of <c>node.peers</c>.</summary>
     public static string DescribePath(JsonNode peer) =>
@@ -38,4 +52,7 @@ internal static class NetworkText
     /// <summary>Describes the path and round-trip time of an item of <c>node.peers</c>.</summary>
     public static string DescribeConnection(JsonNode peer) =>
         $"{DescribePath(peer)}, {((double?)peer["latencyMs"] is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.#} ms") : "no response")}";
+
+    private static bool IsOffline(NetworkStatus network) =>
+        network.Steps.Any(step => step is { Step: "dns" or "bootstrap", Ok: false }) && !network.Steps.Any(step => step is { Step: "bootstrap", Ok: true });
 }

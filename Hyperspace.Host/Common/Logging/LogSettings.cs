@@ -59,6 +59,9 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
 
             // On a busy machine, sharding components wait a second for each other and log warnings. /healthz reports whether they work.
             logging.AddFilter("Akka.Cluster.Sharding", LogLevel.Error);
+
+            // A degraded check would log a warning at every probe. 'status' and 'doctor' report it.
+            logging.AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.Error);
         }
 
         // The host logs a failed start with a stack trace. The CLI already reports it in one sentence.
