@@ -13,6 +13,7 @@ namespace Hyperspace.Actors.Learning;
 internal sealed class TaskTypeChildren
 {
     private int _running = 4;
+    private bool _haveRunsStopped;
 
     /// <summary>Starts and watches the child actors of a task type. Their parent is the actor that owns <paramref name="context"/>.</summary>
     public TaskTypeChildren(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
@@ -56,6 +57,13 @@ internal sealed class TaskTypeChildren
     /// <summary>Handles the termination of a child and stops the next child in the sequence. Returns true when all of the children have stopped.</summary>
     public bool OnStopped(IActorRef child)
     {
+        _haveRunsStopped |= child.Equals(Runs);
+        if (child.Equals(Contexts) && !_haveRunsStopped)
+        {
+            // The contexts actor failed, for example during recovery, and may not have passed on the request to stop.
+            Runs.Tell(StopEntity.Instance);
+        }
+
         // The order follows the data flow: a run's context is credited, the run is reflected on, and the result is added to the playbook.
         var next =
             child.Equals(Runs) ? Contexts

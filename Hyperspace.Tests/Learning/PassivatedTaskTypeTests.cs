@@ -75,7 +75,7 @@ public class PassivatedTaskTypeTests
         peer.Deliver(Topics.Trajectories("a"), Runs.Delta(3, "Use few words.", 4, 0, 0, "a").Bytes);
         var ids = await Eventually.PollAsync(() => Ids(peer, "a"), seen => seen.Count == 2);
 
-        Assert.False(await IsActiveAsync(peer, "a"));
+        Assert.False(IsActive(peer, "a"));
         Assert.Contains(theirs.Id, ids);
         Assert.Equal(
             [theirs.Id],
@@ -123,7 +123,7 @@ public class PassivatedTaskTypeTests
         await using var peer = await LearningPeer.StartAsync(1, options: new LearningOptions { MemoryBudgetBytes = 8 * 80 * 1024 });
         await Task.WhenAll(Enumerable.Range(0, TaskTypes).Select(i => peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query($"burst-{i}", "x", 1))));
         var awake = await Eventually.PollAsync(
-            async () => (await Task.WhenAll(Enumerable.Range(0, TaskTypes).Select(i => IsActiveAsync(peer, $"burst-{i}")))).Count(yes => yes),
+            () => Task.FromResult(Enumerable.Range(0, TaskTypes).Count(i => IsActive(peer, $"burst-{i}"))),
             left => left <= 10
         );
         Assert.InRange(awake, 1, 10);
@@ -133,6 +133,23 @@ public class PassivatedTaskTypeTests
                 await Task.WhenAll(Enumerable.Range(0, TaskTypes).Select(i => peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query($"burst-{i}", "x", 1))))
             ).Length
         );
+    }
+
+    [Fact]
+    public async Task Passivation_completes_when_the_contexts_actor_fails_before_it_handles_the_request()
+    {
+        await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
+        await FollowAsync(peer, "a", "b");
+        await peer.Ask<CurriculumView>(new TrajectoryCommands.Curriculum("a", 1));
+        var contexts = FindChild(peer, "a", "contexts")!;
+        contexts.Suspend();
+        await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("b", null, 1));
+        await Eventually.TrueAsync(() => contexts.Underlying.HasMessages);
+
+        contexts.Stop();
+
+        await Eventually.TrueAsync(() => !IsActive(peer, "a"));
+        Assert.Empty((await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("a", null, 1))).Trajectories);
     }
 
     private static async Task FollowAsync(LearningPeer peer, params string[] taskTypes)
@@ -157,23 +174,14 @@ public class PassivatedTaskTypeTests
     private static async Task PassivateAsync(LearningPeer peer, string taskType, string by)
     {
         await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(by, null, 1));
-        await Eventually.TrueAsync(async () => !await IsActiveAsync(peer, taskType));
+        await Eventually.TrueAsync(() => !IsActive(peer, taskType));
     }
 
-    private static async Task<bool> IsActiveAsync(LearningPeer peer, string taskType)
-    {
-        try
-        {
-            await peer
-                .Engine.System.ActorSelection($"{peer.Engine.Get<LearningExtensions.TaskTypes>().Path.ToStringWithoutAddress()}/{taskType}/runs")
-                .ResolveOne(HangGuard.Timeout);
-            return true;
-        }
-        catch (ActorNotFoundException)
-        {
-            return false;
-        }
-    }
+    private static bool IsActive(LearningPeer peer, string taskType) => FindChild(peer, taskType, "runs") is not null;
+
+    // Reads the actor tree, because ResolveOne reports an unanswered lookup as "not found", and only after using up the whole time of a poll.
+    private static ActorRefWithCell? FindChild(LearningPeer peer, string taskType, string name) =>
+        ((ActorRefWithCell)peer.Engine.Get<LearningExtensions.TaskTypes>()).GetChild([taskType, name]) as ActorRefWithCell;
 
     private static async Task<IReadOnlyCollection<string>> Ids(LearningPeer peer, string taskType)
     {
