@@ -96,11 +96,11 @@ public sealed class ClientCommandTests(PeerProcessFixture peer) : IClassFixture<
         Assert.Contains("find-pages", (await Cli.RunAsync(null, ["discover", "handbook", .. common])).Output, StringComparison.Ordinal);
         var cliResult = await Cli.RunAsync(null, ["discover", "handbook", "--max-price", "0.001", .. common]);
         Assert.Equal(new CliResult(0, "1 tool matches, above --max-price 0.001 USDC." + Environment.NewLine, ""), cliResult);
-        Assert.Contains("hyperspace connect", (await Cli.RunAsync(null, ["discover", "kubernetes", .. common])).Output, StringComparison.Ordinal);
+        Assert.Contains("hyperspace doctor", (await Cli.RunAsync(null, ["discover", "kubernetes", .. common])).Output, StringComparison.Ordinal);
 
         // With --json, standard output is still the documented array.
         var json = await Cli.RunAsync(null, ["discover", "kubernetes", "--min-score", "0.5", "--json", .. common]);
-        Assert.Equal(("[]" + Environment.NewLine, true), (json.Output, json.Errors.Contains("hyperspace connect", StringComparison.Ordinal)));
+        Assert.Equal(("[]" + Environment.NewLine, true), (json.Output, json.Errors.Contains("hyperspace doctor", StringComparison.Ordinal)));
 
         var invoked = await Cli.RunAsync(
             null,
