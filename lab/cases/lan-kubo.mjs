@@ -11,7 +11,7 @@ export default async function (lab) {
     const kubo = await lab.kubo(kuboHost, { configure: (config) => (config.Discovery.MDNS.Enabled = true) });
     // kubo dials the peers that it discovers. Blocking that leaves only alice's dials.
     await kuboHost.nft('table inet quiet { chain output { type filter hook output priority 0; tcp dport 7421 tcp flags == syn drop; }; }');
-    const dials = await host.countSent('tcp dport 4001 tcp flags == syn');
+    const dials = await host.countSent(`ip daddr ${kuboHost.address} tcp dport 4001 tcp flags == syn`);
     const responses = await kuboHost.countSent('udp sport 5353');
     const alice = await lab.peer(host);
 
