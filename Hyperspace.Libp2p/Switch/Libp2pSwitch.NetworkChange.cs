@@ -45,7 +45,7 @@ public sealed partial class Libp2pSwitch
         }
     }
 
-    // On Linux, a plugged-in cable or a new IPv6 prefix raises only this event, but so does every route change (findings/dotnet-misses-ipv6-addresses.sh).
+    // On Linux, a plugged-in cable or a new IPv6 prefix raises only this event, but so does every route change.
     private void OnAvailabilityChanged(object? sender, EventArgs e)
     {
         var current = GetInterfaceAddresses();
