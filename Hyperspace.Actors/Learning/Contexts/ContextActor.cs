@@ -62,7 +62,13 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
             ScheduleSigning();
         });
 
-        Command<TrajectoryMessages.WorkingSetChanged>(changed => _rankedRuns = changed.BestFirst);
+        Command<TrajectoryMessages.WorkingSetChanged>(changed =>
+        {
+            _rankedRuns = changed.BestFirst;
+
+            // Signing needs each exemplar's audience. After a restart, the runs can arrive later than the first attempt.
+            ScheduleSigning();
+        });
         Command<TrajectoryCommands.GetContext>(request =>
         {
             _pendingPlaybookRequests++;
