@@ -1,9 +1,15 @@
+using Akka.Actor;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
@@ -37,6 +43,48 @@ public class ContextActorTests
         var again = await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = context.ContextId });
         Assert.Contains("already been credited", again.Message, StringComparison.Ordinal);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = "ctx_unknown" })).Code);
+    }
+
+    [ThoroughFact]
+    public async Task Credit_is_signed_when_its_exemplar_is_loaded_after_the_first_attempt()
+    {
+        await using var peer = await LearningPeer.StartAsync(1);
+        var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
+        var (parent, playbook) = (kit.CreateTestProbe(), kit.CreateTestProbe());
+        var trajectories = new TrajectoryServices(
+            peer.Identity,
+            new HybridClock(peer.Time),
+            peer.Time,
+            null!,
+            null!,
+            null!,
+            default,
+            new Random(1),
+            peer.Access
+        );
+        using var ranker = new BulletRanker();
+        var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, ActorRefs.Nobody, null, ranker);
+        var contexts = parent.ChildActorOf(Props.Create(() => new ContextActor(Runs.TaskType, services, ActorRefs.Nobody, playbook.Ref)));
+        var (early, late) = (Runs.Stored(1, 1.0, "yamux window"), Runs.Stored(1, 1.0, "noise handshake", 1));
+        contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early, late], 0));
+        var issuing = contexts.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 0), EngineFixture.Timeout);
+        await playbook.ExpectMsgAsync<TrajectoryCommands.GetPlaybook>(EngineFixture.Timeout);
+        playbook.Reply(new PlaybookView(Runs.TaskType, []));
+        var context = await issuing;
+        Assert.Equal(2, context.Exemplars.Count);
+
+        contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early], 0));
+        contexts.Tell(new TrajectoryMessages.LocalRunRecorded(Runs.Stored(1, 0.0, "run", 2), new RunOrigin(context.ContextId, null)));
+        Assert.Equal(early.Id, await NextCreditedAsync());
+        contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early, late], 0));
+        Assert.Equal(late.Id, await NextCreditedAsync());
+
+        async Task<string> NextCreditedAsync()
+        {
+            var published = (TrajectoryMessages.Publish)
+                await parent.FishForMessageAsync(message => message is TrajectoryMessages.Publish, EngineFixture.Timeout);
+            return Convert.ToHexStringLower(ExemplarCredits.Parser.ParseFrom(published.Envelope.Payload.Span).Credits[0].TrajectoryId.Span);
+        }
     }
 
     [Fact]
