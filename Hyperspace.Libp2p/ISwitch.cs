@@ -173,6 +173,12 @@ public interface ISwitch
     /// </summary>
     void Protect(PeerId peer, string tag, bool isProtected) { }
 
+    /// <summary>Returns the measured round-trip time to a peer, or null if none has been measured.</summary>
+    TimeSpan? GetRoundTripTime(PeerId peer) => null;
+
+    /// <summary>Returns whether a recent dial or probe of a peer timed out, and nothing has arrived from it since. Try other peers first.</summary>
+    bool IsUnresponsive(PeerId peer) => false;
+
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>
     PeerRecord? Find(PeerId peer);
 

@@ -41,6 +41,7 @@ public partial class ArchitectureTests
         "Access",
         "Cluster",
         "Search",
+        "Indexing",
     ];
 
     // Primitives exchange the records of Contracts. A direct dependency is for shared code, and must be listed here.

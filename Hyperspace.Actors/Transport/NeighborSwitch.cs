@@ -110,6 +110,10 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
 
     public void Protect(PeerId peer, string tag, bool isProtected) => network.Protect(peer, tag, isProtected);
 
+    public TimeSpan? GetRoundTripTime(PeerId peer) => ((ISwitch)network).GetRoundTripTime(peer);
+
+    public bool IsUnresponsive(PeerId peer) => ((ISwitch)network).IsUnresponsive(peer);
+
     public PeerRecord? Find(PeerId peer) => network.Find(peer);
 
     public IDisposable Observe(ISwitchObserver observer) =>

@@ -1,0 +1,49 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>A request for the records under some keys.</summary>
+/// <param name="Keys">The keys, at most 64. Keys that have the same index peers share one request.</param>
+/// <param name="MaxBytes">The maximum size of the records that each index peer returns, divided evenly among the keys.</param>
+internal sealed record IndexQuery(IReadOnlyList<IndexKey> Keys, int MaxBytes)
+{
+    /// <summary>The IDs of envelopes that the caller already has, which are not returned. Each costs 8 bytes, and only the first 512 are sent.</summary>
+    public IReadOnlyCollection<string> KnownIds { get; init; } = [];
+}
+
+/// <summary>A term that a term list contains.</summary>
+/// <param name="Term">The term's key.</param>
+/// <param name="Key">The <see cref="IndexPlacement.Key"/> of the term list. An index peer can invent postings, so verify the record under this key.</param>
+internal readonly record struct Posting(IndexKey Term, IndexKey Key);
+
+/// <summary>The result of a read.</summary>
+/// <param name="Items">The items, without duplicates.</param>
+/// <param name="IsComplete">Whether an index peer responded for every key. If not, missing items may exist, and the result should not be cached.</param>
+internal sealed record IndexResult<T>(IReadOnlyList<T> Items, bool IsComplete);
+
+/// <summary>
+/// The sharded store of signed public records. Publicly reachable peers serve it. If there are none, neighbors serve it for each other. Reads take one round
+/// trip in a small network, skip unresponsive peers, and do not throw for network failures. In <c>circles</c> mode, nothing is sent or found.
+/// </summary>
+internal interface IIndex
+{
+    /// <summary>
+    /// Stores a record on its index peers in the background. The write is retried until it succeeds and repeated daily, until the record expires or is
+    /// replaced. Publications are held in memory, so publish again after a restart. Each one can cost several connections: batch frequent changes.
+    /// </summary>
+    /// <exception cref="ArgumentException">No <see cref="IndexKind"/> accepts the record.</exception>
+    void Publish(SignedEnvelope record);
+
+    /// <summary>Returns the records under some keys, highest priority first. Each record has been verified and accepted by its <see cref="IndexKind"/>.</summary>
+    Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken);
+
+    /// <summary>Returns the postings of at most 16 terms. Index peers receive only each term's <see cref="IndexKey.Prefix"/>.</summary>
+    Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken);
+
+    /// <summary>Returns up to 16 index peers that are closest to a key, closest first, and stores their addresses. The result excludes this peer.</summary>
+    Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken);
+
+    /// <summary>Calls a handler for each record of a type that this peer stores for other peers. The handler must return quickly.</summary>
+    IDisposable Observe(string envelopeType, Action<SignedEnvelope> handler);
+}

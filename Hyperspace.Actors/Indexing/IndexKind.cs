@@ -1,0 +1,36 @@
+using Hyperspace.Actors.Identity;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>The place of a record in the index.</summary>
+/// <param name="Key">The key under which <see cref="IIndex.GetAsync"/> returns the record.</param>
+/// <param name="Slot">A record replaces the older record with the same type, author, key and slot.</param>
+internal sealed record IndexPlacement(IndexKey Key, string Slot = "")
+{
+    /// <summary>
+    /// The search terms, if the record is a term list. A term list is stored at the prefixes of its terms instead of at <see cref="Key"/>. Only
+    /// <see cref="IIndex.SearchAsync"/> reads it, and returns <see cref="Key"/> for each match.
+    /// </summary>
+    public IReadOnlyList<IndexKey> Terms { get; init; } = [];
+
+    /// <summary>The rank among the key's records. Higher values are returned first and evicted last. With equal values, earlier arrivals are retained.</summary>
+    public double Priority { get; init; }
+}
+
+/// <summary>The rules for one type of public record that index peers store. Register each kind as a singleton service. All peers must use the same rules.</summary>
+/// <param name="EnvelopeType">The envelope type.</param>
+/// <param name="Place">Validates a verified envelope's payload and returns its placement, or null if the record is invalid. Must have no side effects.</param>
+internal sealed record IndexKind(string EnvelopeType, Func<SignedEnvelope, DateTimeOffset, IndexPlacement?> Place)
+{
+    /// <summary>The time after signing at which index peers drop a record, unless its envelope expires earlier.</summary>
+    public required TimeSpan MaxAge { get; init; }
+
+    /// <summary>The maximum size of an envelope, in bytes.</summary>
+    public required int MaxRecordBytes { get; init; }
+
+    /// <summary>The maximum number of records under one key, or of term lists that contain one term. The author with the most records loses one first.</summary>
+    public required int MaxRecordsPerKey { get; init; }
+
+    /// <summary>The maximum size of all records of this kind that an index peer stores for other peers, in bytes.</summary>
+    public int MaxStoreBytes { get; init; } = 8 << 20;
+}
