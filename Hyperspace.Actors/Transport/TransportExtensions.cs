@@ -83,6 +83,7 @@ public static class TransportExtensions
         );
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
+        services.AddSingleton<Common.ITrafficBudget, TrafficBudget>();
         services.AddHostedService<NetworkService>();
         services.AddSingleton<PublicRendezvous>();
         services.AddSingleton<IRendezvous>(s => s.GetRequiredService<PublicRendezvous>());
