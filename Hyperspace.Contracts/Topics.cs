@@ -106,6 +106,21 @@ public static class EnvelopeTypes
 /// <summary>The method names of the peer-to-peer protocol <c>/hyperspace/rpc/1.0.0</c>.</summary>
 public static class RpcMethods
 {
+    /// <summary>Returns the index peers that are closest to some keys. Unary: <c>IndexRequest</c> → <c>IndexReply</c>.</summary>
+    public const string IndexFind = "index.find";
+
+    /// <summary>Returns the records under some index keys. Unary: <c>IndexRequest</c> → <c>IndexReply</c>.</summary>
+    public const string IndexGet = "index.get";
+
+    /// <summary>Returns the postings under some term prefixes. Unary: <c>IndexRequest</c> → <c>IndexReply</c>.</summary>
+    public const string IndexSearch = "index.search";
+
+    /// <summary>Stores the caller's records on an index peer. Unary: <c>IndexRequest</c> → <c>IndexReply</c>.</summary>
+    public const string IndexPut = "index.put";
+
+    /// <summary>Copies a shard between index peers. Unary: <c>IndexSyncRequest</c> → <c>IndexSyncReply</c>.</summary>
+    public const string IndexSync = "index.sync";
+
     /// <summary>Redeems a ticket. Unary: <c>CircleJoinRequest</c> → <c>CircleJoinReply</c>.</summary>
     public const string CircleJoin = "circle.join";
 

@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p;
 /// </summary>
 /// <param name="perMinute">The maximum number of requests per key per minute.</param>
 /// <param name="maxKeys">The maximum number of keys to track.</param>
-internal sealed class KeyedRateLimiter<TKey>(int perMinute, int maxKeys)
+public sealed class KeyedRateLimiter<TKey>(int perMinute, int maxKeys)
     where TKey : notnull
 {
     private readonly Dictionary<TKey, (double Tokens, DateTimeOffset At)> _buckets = [];

@@ -38,6 +38,9 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     /// <summary>The peer's position in the Kademlia key space: the SHA-256 of its multihash.</summary>
     internal DhtKey DhtPoint => (_point ??= new StrongBox<DhtKey>(DhtKey.From(_bytes))).Value;
 
+    /// <summary>The first 32 bits of the peer's position in the Kademlia key space.</summary>
+    public uint DhtPosition => (uint)(DhtPoint.A >> 32);
+
     /// <summary>Returns the peer id of <paramref name="key"/>.</summary>
     public static PeerId FromPublicKey(PublicKey key) => new([0x00, EncodedKeyLength, .. key.ToProtobuf()], key);
 

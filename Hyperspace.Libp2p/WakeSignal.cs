@@ -3,7 +3,7 @@ using System.Threading.Channels;
 namespace Hyperspace.Libp2p;
 
 /// <summary>Ends the wait of a background loop early. Signals that arrive while the loop is busy end its next wait.</summary>
-internal sealed class WakeSignal
+public sealed class WakeSignal
 {
     private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);
 

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Indexing;
 
 /// <summary>A request for the records under some keys.</summary>
-/// <param name="Keys">The keys, at most 64. Keys that have the same index peers share one request.</param>
+/// <param name="Keys">The keys, at most 256. Keys that have the same index peers share one request.</param>
 /// <param name="MaxBytes">The maximum size of the records that each index peer returns, divided evenly among the keys.</param>
 internal sealed record IndexQuery(IReadOnlyList<IndexKey> Keys, int MaxBytes)
 {
@@ -28,6 +28,9 @@ internal sealed record IndexResult<T>(IReadOnlyList<T> Items, bool IsComplete);
 /// </summary>
 internal interface IIndex
 {
+    /// <summary>The maximum number of terms in a search.</summary>
+    const int MaxSearchTerms = 16;
+
     /// <summary>
     /// Stores a record on its index peers in the background. The write is retried until it succeeds and repeated daily, until the record expires or is
     /// replaced. Publications are held in memory, so publish again after a restart. Each one can cost several connections: batch frequent changes.
@@ -35,7 +38,7 @@ internal interface IIndex
     /// <exception cref="ArgumentException">No <see cref="IndexKind"/> accepts the record.</exception>
     void Publish(SignedEnvelope record);
 
-    /// <summary>Returns the records under some keys, highest priority first. Each record has been verified and accepted by its <see cref="IndexKind"/>.</summary>
+    /// <summary>Returns the records under some keys, highest priority first. Each was verified and accepted by its <see cref="IndexKind"/>.</summary>
     Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken);
 
     /// <summary>Returns the postings of at most 16 terms. Index peers receive only each term's <see cref="IndexKey.Prefix"/>.</summary>

@@ -13,11 +13,11 @@ internal sealed record IndexPlacement(IndexKey Key, string Slot = "")
     /// </summary>
     public IReadOnlyList<IndexKey> Terms { get; init; } = [];
 
-    /// <summary>The rank among the key's records. Higher values are returned first and evicted last. With equal values, earlier arrivals are retained.</summary>
+    /// <summary>The rank among the key's records. Higher values are returned first and evicted last. Ties favor earlier arrivals.</summary>
     public double Priority { get; init; }
 }
 
-/// <summary>The rules for one type of public record that index peers store. Register each kind as a singleton service. All peers must use the same rules.</summary>
+/// <summary>The rules for one type of public record that index peers store. Register each kind as a singleton service.</summary>
 /// <param name="EnvelopeType">The envelope type.</param>
 /// <param name="Place">Validates a verified envelope's payload and returns its placement, or null if the record is invalid. Must have no side effects.</param>
 internal sealed record IndexKind(string EnvelopeType, Func<SignedEnvelope, DateTimeOffset, IndexPlacement?> Place)
@@ -28,7 +28,7 @@ internal sealed record IndexKind(string EnvelopeType, Func<SignedEnvelope, DateT
     /// <summary>The maximum size of an envelope, in bytes.</summary>
     public required int MaxRecordBytes { get; init; }
 
-    /// <summary>The maximum number of records under one key, or of term lists that contain one term. The author with the most records loses one first.</summary>
+    /// <summary>The maximum number of records under one key, or of term lists that contain one term. The largest sender loses one first.</summary>
     public required int MaxRecordsPerKey { get; init; }
 
     /// <summary>The maximum size of all records of this kind that an index peer stores for other peers, in bytes.</summary>

@@ -24,6 +24,9 @@ internal enum Medium
     /// <summary>A DHT lookup of a peer's addresses or record. The name is empty.</summary>
     DhtLookup,
 
+    /// <summary>A record that is published to the index. The name is the envelope type.</summary>
+    Index,
+
     /// <summary>An RPC request. The name is the method.</summary>
     Request,
 

@@ -22,7 +22,7 @@ internal static class RouteSummaries
                 route.Name
             ),
             Medium.Subscription => Summary.FromContent(SharedKinds.Subscription, route.Name),
-            Medium.Circle => new(SharedKinds.Record, $"Records of type {route.Name}, {Unlisted}"),
+            Medium.Circle or Medium.Index => new(SharedKinds.Record, $"Records of type {route.Name}, {Unlisted}"),
             Medium.DhtValue => new(SharedKinds.Record, $"DHT records, {Unlisted}"),
             Medium.DhtProvide => new(SharedKinds.Sync, "DHT announcement of the hash of a public tool's name or tag", route.Name),
             Medium.DhtSearch => new(SharedKinds.Search, "DHT search for tools by hash", route.Name),
@@ -44,6 +44,8 @@ internal static class RouteSummaries
             RpcMethods.ChannelOpen or RpcMethods.ChannelTopUp => new(SharedKinds.Payment, "Channel deposits"),
             RpcMethods.ChannelClose => new(SharedKinds.Payment, "Request to close a channel"),
             RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),
+            RpcMethods.IndexSearch => new(SharedKinds.Search, "Index search by 12-bit prefixes of term hashes"),
+            RpcMethods.IndexGet => new(SharedKinds.Search, "Index read by the hash of a peer, public tool or public task type"),
             RpcMethods.TaskCancel => new(SharedKinds.Task, "Task cancellation"),
             _ => new(SharedKinds.Sync, $"Request {method}"),
         };

@@ -80,7 +80,12 @@ public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
 
     /// <summary>Records a message with its content. Beyond the limits of one write, the message is only counted.</summary>
     internal void Record(Route route, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> request = default) =>
-        Add(route, route.Medium is Medium.Gossip or Medium.Circle ? SharingLimits.MaxRecordsPerWrite : SharingLimits.MaxCallsPerWrite, payload, request);
+        Add(
+            route,
+            route.Medium is Medium.Gossip or Medium.Circle or Medium.Index ? SharingLimits.MaxRecordsPerWrite : SharingLimits.MaxCallsPerWrite,
+            payload,
+            request
+        );
 
     private void Add(Route route, int maxListed, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> request)
     {

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
@@ -30,6 +31,7 @@ public static class SharingExtensions
             .Decorate<IRpc>((inner, log, _) => new RecordingRpc(inner, log))
             .Decorate<IPubSub>((inner, log, _) => new RecordingPubSub(inner, log))
             .Decorate<IContentRouting>((inner, log, _) => new RecordingContentRouting(inner, log))
+            .Decorate<IIndex>((inner, log, s) => s.GetRequiredService<DhtIndexRouting>().IsEnabled ? new RecordingIndex(inner, log) : inner)
             .Decorate<ICircleRecords>((inner, log, s) => new RecordingCircleRecords(inner, s.GetRequiredService<IPeerDirectory>(), log));
 
     private static IServiceCollection Decorate<T>(this IServiceCollection services, Func<T, SharedLog, IServiceProvider, T> decorate)

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
@@ -85,6 +86,14 @@ public static class TransportExtensions
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
         services.AddSingleton<Common.ITrafficBudget, TrafficBudget>();
         services.AddHostedService<NetworkService>();
+        services.AddSingleton(s => new DhtIndexRouting(
+            s.GetRequiredService<NetworkProtocols>().Routing,
+            s.GetRequiredService<ISwitch>(),
+            !ServesOnlyMembers(s)
+        ));
+        services.AddSingleton<IndexService>();
+        services.AddSingleton<IIndex>(s => s.GetRequiredService<IndexService>());
+        services.AddHostedService(s => s.GetRequiredService<IndexService>());
         services.AddSingleton<PublicRendezvous>();
         services.AddSingleton<IRendezvous>(s => s.GetRequiredService<PublicRendezvous>());
         services.AddHostedService(s => s.GetRequiredService<PublicRendezvous>());

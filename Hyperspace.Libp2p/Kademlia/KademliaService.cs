@@ -80,6 +80,19 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     /// <inheritdoc/>
     public int RoutingTableSize => _node.WithLock(s => s.Table.Count);
 
+    /// <summary>Returns the peers in the routing table that are closest to a <see cref="PeerId.DhtPosition"/>, closest first. Sends no requests.</summary>
+    public IReadOnlyList<PeerId> GetClosestServers(uint position, int count) =>
+        _node.WithLock(s => s.Table).GetClosest(new DhtKey((ulong)position << 32, 0, 0, 0), count);
+
+    /// <summary>Removes a peer from the routing table after another protocol failed to dial it. A connected peer is not removed.</summary>
+    public void RemoveUnreachable(PeerId peer)
+    {
+        if (!_node.IsConnected(peer))
+        {
+            _node.WithLock(s => s.Table = s.Table.Remove(peer));
+        }
+    }
+
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The key is not a SHA-256 multihash.</exception>
     public async Task<int> ProvideAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken = default)

@@ -14,6 +14,7 @@ internal static class LogAreas
     [
         ("Hyperspace.Libp2p", "network"),
         ("Hyperspace.Actors.Transport", "network"),
+        ("Hyperspace.Actors.Indexing", "network"),
         ("Hyperspace.Actors.Replication", "network"),
         ("Hyperspace.Actors.Access", "network"),
         ("Hyperspace.Actors.Circles", "network"),

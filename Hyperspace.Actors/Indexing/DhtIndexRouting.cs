@@ -1,0 +1,72 @@
+using System.Net;
+using Google.Protobuf;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Kademlia;
+using Hyperspace.Libp2p.Multiformats;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>Takes the index peers from the routing table of the Hyperspace DHT.</summary>
+/// <param name="dht">The DHT.</param>
+/// <param name="network">The switch.</param>
+/// <param name="isEnabled">Whether this peer uses the public index. If not, it knows no index peers, so its records and keys never leave it.</param>
+internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, bool isEnabled) : IIndexRouting
+{
+    private const int MaxAddresses = 4;
+
+    public bool IsEnabled => isEnabled;
+
+    public PeerId Self => network.LocalPeer;
+
+    public bool IsServer => isEnabled && dht.Mode == KademliaMode.Server;
+
+    public IEnumerable<PeerId> Neighbors => isEnabled ? network.ConnectedPeers.Union(network.LimitedPeers) : [];
+
+    public IReadOnlyList<PeerId> GetClosestServers(IndexKey key, int count) => isEnabled ? dht.GetClosestServers(key.Value, count) : [];
+
+    public bool IsUnresponsive(PeerId peer) => network.IsUnresponsive(peer);
+
+    /// <summary>Removes a peer that could not be dialed from the routing table.</summary>
+    public void Forget(PeerId peer) => dht.RemoveUnreachable(peer);
+
+    /// <summary>Returns the public address block of a caller, or the caller if it has none. Limits apply per block, because identities are free.</summary>
+    public object GetSource(PeerId caller) =>
+        network.GetDistance(caller) == AddressScope.Public && network.GetRemoteIps(caller) is [var ip, ..] ? GetBlock(ip) : caller;
+
+    public IndexPeer Encode(IndexContact contact, PeerId recipient)
+    {
+        var distance = network.GetDistance(recipient);
+        var addresses = (network.Find(contact.Peer)?.Addresses ?? []).Where(address => network.IsUsable(address, distance)).Take(MaxAddresses);
+        return new IndexPeer
+        {
+            Id = ByteString.CopyFrom(contact.Peer.Bytes.Span),
+            IsServer = contact.IsServer,
+            Addresses = { addresses.Select(address => ByteString.CopyFrom(address.Bytes.Span)) },
+        };
+    }
+
+    public IndexContact? Decode(IndexPeer contact, PeerId sender)
+    {
+        try
+        {
+            var peer = PeerId.FromBytes(contact.Id.Span);
+            if (peer != Self && contact.Addresses.Count > 0)
+            {
+                network.AddAddresses(peer, [.. contact.Addresses.Take(MaxAddresses).Select(a => Multiaddr.FromBytes(a.Span))], network.GetDistance(sender));
+            }
+
+            return new IndexContact(peer, contact.IsServer);
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    // The first 24 bits of an IPv4 address, or the first 48 bits of an IPv6 address.
+    private static string GetBlock(IPAddress ip) =>
+        (ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip).GetAddressBytes() is var bytes && bytes.Length == 4
+            ? Convert.ToHexString(bytes, 0, 3)
+            : Convert.ToHexString(bytes, 0, 6);
+}

@@ -1,0 +1,88 @@
+using System.Threading.Channels;
+using Google.Protobuf;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>Runs index operations over RPC.</summary>
+/// <param name="rpc">The RPC service.</param>
+/// <param name="network">The switch, which supplies round-trip times.</param>
+/// <param name="onUnreachable">Called for each peer that could not be dialed during an operation in which another peer responded.</param>
+/// <param name="time">The time provider.</param>
+internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUnreachable, TimeProvider time)
+{
+    /// <summary>Runs an operation until it finishes or times out.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="timeout">The time after which the operation ends with its results so far.</param>
+    /// <param name="cancellationToken">Cancels the wait. Requests in flight continue, so that a slow replica still receives its write.</param>
+    public async Task RunAsync(IndexOperation operation, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        // Each step adds at most two events, and the lookup bounds its steps.
+        var events = Channel.CreateUnbounded<Action?>();
+        using var deadline = time.CreateTimer(_ => events.Writer.TryWrite(null), null, timeout, Timeout.InfiniteTimeSpan);
+        var (lookup, unreachable, isOnline) = (operation.Lookup, new List<PeerId>(), false);
+        while (true)
+        {
+            foreach (var step in lookup.Next())
+            {
+                _ = SendAsync(step, operation.CreateRequest(step));
+            }
+
+            if (lookup.IsFinished || await events.Reader.ReadAsync(cancellationToken).ConfigureAwait(false) is not { } apply)
+            {
+                break;
+            }
+
+            apply();
+        }
+
+        // If nobody responded, the fault is probably this peer's own connection.
+        if (isOnline)
+        {
+            unreachable.ForEach(onUnreachable);
+        }
+
+        async Task SendAsync(IndexStep step, IndexRequest request)
+        {
+            var delay = network.GetHedgeDelay(step.Peer);
+            using var hedge = time.CreateTimer(_ => events.Writer.TryWrite(() => lookup.OnSlow(step)), null, delay, Timeout.InfiniteTimeSpan);
+            var (reply, isUnsent) = await CallAsync(step.Peer, operation.Method, request, IndexReply.Parser, CancellationToken.None).ConfigureAwait(false);
+            events.Writer.TryWrite(() =>
+            {
+                if (reply is null)
+                {
+                    lookup.OnFailure(step);
+                    unreachable.AddRange(isUnsent ? [step.Peer] : []);
+                }
+                else
+                {
+                    isOnline = true;
+                    operation.OnReply(step, reply, time.GetUtcNow());
+                }
+            });
+        }
+    }
+
+    /// <summary>Sends one request. Returns no reply if the call fails or the response is malformed.</summary>
+    public async Task<(T? Reply, bool IsUnsent)> CallAsync<T>(
+        PeerId peer,
+        string method,
+        IMessage request,
+        MessageParser<T> parser,
+        CancellationToken cancellationToken
+    )
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            var response = await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), IndexLimits.RequestTimeout, cancellationToken).ConfigureAwait(false);
+            return (parser.ParseFrom(response.Span), false);
+        }
+        catch (Exception e) when (e is RpcException or InvalidProtocolBufferException or ObjectDisposedException)
+        {
+            return (null, e is RpcException { IsUnsent: true, Status: RpcStatus.Unavailable or RpcStatus.DeadlineExceeded });
+        }
+    }
+}

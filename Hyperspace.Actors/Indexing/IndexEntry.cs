@@ -1,0 +1,72 @@
+using System.Globalization;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>A verified record with its placement in the index.</summary>
+internal sealed class IndexEntry
+{
+    private readonly IndexKey[] _terms;
+
+    private IndexEntry(SignedEnvelope envelope, IndexKind kind, IndexPlacement placement, DateTimeOffset expiresAt)
+    {
+        (Envelope, Kind, Placement, ExpiresAt, Id) = (envelope, kind, placement, expiresAt, ShortenId(envelope.Id));
+        _terms = [.. placement.Terms.Distinct().Order()];
+        Positions = IsTermList ? [.. _terms.Select(term => term.Prefix).Distinct()] : [placement.Key];
+    }
+
+    public SignedEnvelope Envelope { get; }
+
+    public IndexKind Kind { get; }
+
+    public IndexPlacement Placement { get; }
+
+    public DateTimeOffset ExpiresAt { get; }
+
+    /// <summary>The first 8 bytes of the envelope's ID.</summary>
+    public ulong Id { get; }
+
+    /// <summary>The keys whose index peers store the record.</summary>
+    public IReadOnlyList<IndexKey> Positions { get; }
+
+    /// <summary>The terms in ascending order.</summary>
+    public IReadOnlyList<IndexKey> Terms => _terms;
+
+    public bool IsTermList => _terms.Length > 0;
+
+    /// <summary>The identity under which a newer record replaces this one.</summary>
+    public (string Type, PeerId Author, IndexKey Key, string Slot) Identity => (Envelope.Type, Envelope.Author, Placement.Key, Placement.Slot);
+
+    /// <summary>Returns the entry for a verified envelope, or null if the envelope is not public, has expired or violates the rules of its kind.</summary>
+    public static IndexEntry? Create(SignedEnvelope envelope, IndexKind kind, DateTimeOffset now)
+    {
+        var expiresMs = Math.Min(envelope.Time.WallMs + (ulong)kind.MaxAge.TotalMilliseconds, envelope.ExpiresMs == 0 ? ulong.MaxValue : envelope.ExpiresMs);
+        var expiresAt = DateTimeOffset.FromUnixTimeMilliseconds((long)expiresMs);
+        return
+            envelope.Audience.IsPublic
+            && expiresAt > now
+            && envelope.Bytes.Length <= kind.MaxRecordBytes
+            && kind.Place(envelope, now) is { Terms.Count: <= IndexLimits.MaxTerms, Priority: not double.NaN } placement
+            ? new IndexEntry(envelope, kind, placement, expiresAt)
+            : null;
+    }
+
+    /// <summary>Returns the first 8 bytes of an envelope ID.</summary>
+    public static ulong ShortenId(string id) => ulong.Parse(id.AsSpan(0, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+
+    public bool HasTerm(IndexKey term) => _terms.AsSpan().BinarySearch(term) >= 0;
+
+    /// <summary>Returns the terms that start with a prefix.</summary>
+    public ReadOnlySpan<IndexKey> GetTerms(IndexKey prefix)
+    {
+        var start = _terms.AsSpan().BinarySearch(prefix) is var found && found >= 0 ? found : ~found;
+        var end = start;
+        while (end < _terms.Length && _terms[end].Prefix == prefix)
+        {
+            end++;
+        }
+
+        return _terms.AsSpan(start..end);
+    }
+}

@@ -1,0 +1,150 @@
+using System.Collections.Frozen;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>Serves index requests from the local store. This type does no I/O and is not thread-safe.</summary>
+/// <param name="routing">The known index peers.</param>
+/// <param name="open">Verifies an untrusted record, and returns null if it is invalid.</param>
+/// <param name="epoch">A random number that identifies this run of the peer.</param>
+internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTimeOffset, IndexEntry?> open, ulong epoch)
+{
+    /// <summary>The size of a routing table bucket.</summary>
+    public const int BucketSize = 20;
+
+    private const int MaxSyncBytes = 256 << 10;
+
+    /// <summary>Raised for each new record of another peer.</summary>
+    public event Action<IndexEntry>? Stored;
+
+    public IIndexRouting Routing => routing;
+
+    public IndexStore Store { get; } = new();
+
+    /// <summary>Returns the function that verifies records of the given kinds.</summary>
+    public static Func<ByteString, DateTimeOffset, IndexEntry?> CreateVerifier(FrozenDictionary<string, IndexKind> kinds) =>
+        (bytes, now) =>
+            SignedEnvelope.Open(bytes.Memory, now, out _) is { } envelope && kinds.TryGetValue(envelope.Type, out var kind)
+                ? IndexEntry.Create(envelope, kind, now)
+                : null;
+
+    /// <summary>Returns whether a request is within the limits.</summary>
+    public static bool IsValid(IndexRequest request) =>
+        request is { Keys.Count: > 0 and <= IndexLimits.MaxKeys, Known.Count: <= IndexLimits.MaxKnownIds, Envelopes.Count: <= IndexLimits.MaxPutRecords };
+
+    /// <summary>Verifies an untrusted record. Returns null if it is invalid.</summary>
+    public IndexEntry? Open(ByteString bytes, DateTimeOffset now) => open(bytes, now);
+
+    /// <summary>Returns the known index peers that are closest to a key. Neighbors follow the servers if there are too few servers.</summary>
+    public List<IndexContact> GetClosest(IndexKey key, int count)
+    {
+        var servers = routing.GetClosestServers(key, count);
+        var neighbors = servers.Count < IndexLimits.MinServers ? routing.Neighbors.Except(servers).Select(peer => new IndexContact(peer, false)) : [];
+        return [.. servers.Select(peer => new IndexContact(peer, true)).Concat(neighbors.OrderBy(contact => contact.DistanceTo(key))).Take(count)];
+    }
+
+    /// <summary>Returns the predicate for the keys that this peer stores for others.</summary>
+    public Func<IndexKey, bool> GetShard()
+    {
+        var servers = routing.GetClosestServers(new IndexKey(routing.Self.DhtPosition), Shard.SampleSize);
+        return routing.IsServer ? new Shard(routing.Self, servers).Contains : _ => servers.Count < IndexLimits.MinServers;
+    }
+
+    /// <summary>Stores a record of another peer, if one of its positions is in the shard.</summary>
+    public void Accept(IndexEntry entry, object source, Func<IndexKey, bool> shard)
+    {
+        if (entry.Positions.Any(shard) && Store.Add(entry, source, shard))
+        {
+            Stored?.Invoke(entry);
+        }
+    }
+
+    /// <summary>Returns the records under some keys within a size limit. The keys take turns, so a full key cannot crowd out the others.</summary>
+    public List<IndexEntry> Read(IReadOnlyList<IndexKey> keys, IReadOnlySet<ulong> known, long maxBytes, DateTimeOffset now)
+    {
+        var entries = new List<IndexEntry>();
+        var ranked = keys.SelectMany(key => Store.Get(key, now).Where(entry => !known.Contains(entry.Id)).Index()).OrderBy(item => item.Index);
+        foreach (var (_, entry) in ranked)
+        {
+            if (entry.Envelope.Bytes.Length <= maxBytes)
+            {
+                maxBytes -= entry.Envelope.Bytes.Length;
+                entries.Add(entry);
+            }
+        }
+
+        return entries;
+    }
+
+    /// <summary>Responds to a valid request of <c>index.find</c>, <c>index.get</c>, <c>index.search</c> or <c>index.put</c>.</summary>
+    /// <param name="method">The RPC method.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="caller">The authenticated caller.</param>
+    /// <param name="source">The caller's public address block, or the caller if it has none.</param>
+    /// <param name="now">The current time.</param>
+    public IndexReply Serve(string method, IndexRequest request, PeerId caller, object source, DateTimeOffset now)
+    {
+        List<IndexKey> keys = [.. request.Keys.Distinct().Select(key => new IndexKey(key))];
+        var closer = keys.SelectMany(key => GetClosest(key, IndexLimits.Replicas)).Where(contact => contact.Peer != caller).Distinct();
+        var reply = new IndexReply { Closer = { closer.Select(contact => routing.Encode(contact, caller)) } };
+        switch (method)
+        {
+            case RpcMethods.IndexGet:
+                var entries = Read(keys, request.Known.ToHashSet(), Math.Min(request.MaxBytes, IndexLimits.MaxReplyBytes), now);
+                reply.Envelopes.Add(entries.Select(Wrap));
+                reply.Found.Add(keys.Where(key => Store.Get(key, now).Any()).Select(key => key.Value));
+                break;
+            case RpcMethods.IndexSearch:
+                var postings = keys.Take(IIndex.MaxSearchTerms).SelectMany(key => Store.Search(key.Prefix, now));
+                reply.Postings.Add(postings.Select(posting => ((ulong)posting.Term.Value << 32) | posting.Key.Value));
+                break;
+            case RpcMethods.IndexPut:
+                var shard = GetShard();
+                reply.Found.Add(keys.Where(shard).Select(key => key.Value));
+                foreach (var bytes in reply.Found.Count > 0 ? request.Envelopes : [])
+                {
+                    if (open(bytes, now) is { } entry && entry.Envelope.Author == caller)
+                    {
+                        Accept(entry, source, shard);
+                    }
+                }
+
+                break;
+        }
+
+        return reply;
+    }
+
+    /// <summary>Responds to <c>index.sync</c> with the IDs of new records in the caller's shard, or with the requested records.</summary>
+    public IndexSyncReply ServeSync(IndexSyncRequest request, PeerId caller, DateTimeOffset now)
+    {
+        var reply = new IndexSyncReply { Epoch = epoch, Cursor = request.Epoch == epoch ? request.Cursor : 0 };
+        if (request.Want.Count > 0)
+        {
+            var bytes = 0;
+            foreach (var entry in request.Want.Take(IndexLimits.MaxSyncIds).TakeWhile(_ => bytes < MaxSyncBytes).Select(Store.Find))
+            {
+                reply.Processed++;
+                reply.Envelopes.Add(entry is null ? [] : [Wrap(entry)]);
+                bytes += entry?.Envelope.Bytes.Length ?? 0;
+            }
+
+            return reply;
+        }
+
+        var shard = new Shard(caller, routing.GetClosestServers(new IndexKey(caller.DhtPosition), Shard.SampleSize + 1).Append(routing.Self));
+        foreach (var (entry, cursor) in Store.GetAfter(reply.Cursor).TakeWhile(_ => reply.Ids.Count < IndexLimits.MaxSyncIds))
+        {
+            reply.Cursor = cursor;
+            reply.Ids.Add(entry.ExpiresAt > now && entry.Positions.Any(shard.Contains) ? [entry.Id] : []);
+        }
+
+        return reply;
+    }
+
+    private static ByteString Wrap(IndexEntry entry) => UnsafeByteOperations.UnsafeWrap(entry.Envelope.Bytes);
+}

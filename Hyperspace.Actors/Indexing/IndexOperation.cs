@@ -1,0 +1,153 @@
+using Google.Protobuf;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>A read or write of the index: a lookup whose requests also carry the operation. This type does no I/O and is not thread-safe.</summary>
+internal abstract class IndexOperation
+{
+    // One peer with results could withhold some or return stale ones, so a read waits for a second.
+    protected const int HitsPerRead = 2;
+    protected const int MaxReadsInFlight = 24;
+
+    private readonly IndexNode _node;
+
+    protected IndexOperation(IndexNode node, string method, IEnumerable<IndexKey> keys, int quorum, int hitsToFinish, int maxInFlight)
+    {
+        (_node, Method) = (node, method);
+        Lookup = new IndexLookup(node.Routing.Self, quorum, hitsToFinish, maxInFlight);
+        foreach (var key in keys.Distinct())
+        {
+            // A routing table with less than one full bucket usually lists the whole network.
+            var seeds = node.GetClosest(key, IndexNode.BucketSize);
+            var responsive = seeds.FindAll(seed => !node.Routing.IsUnresponsive(seed.Peer));
+            Lookup.AddKey(key, responsive.Count > 0 ? responsive : seeds, isNear: seeds.Count < IndexNode.BucketSize);
+        }
+    }
+
+    /// <summary>The RPC method of each step.</summary>
+    public string Method { get; }
+
+    public IndexLookup Lookup { get; }
+
+    /// <summary>Returns the request for a step.</summary>
+    public virtual IndexRequest CreateRequest(IndexStep step) => new() { Keys = { step.Keys.Select(key => key.Value) } };
+
+    /// <summary>Processes an untrusted response.</summary>
+    public void OnReply(IndexStep step, IndexReply reply, DateTimeOffset now)
+    {
+        var closer = reply.Closer.Take(IndexLimits.Replicas * step.Keys.Count).Select(peer => _node.Routing.Decode(peer, step.Peer)).OfType<IndexContact>();
+        Lookup.OnResponse(step, [.. closer.Where(contact => !_node.Routing.IsUnresponsive(contact.Peer))], Collect(step, reply, now));
+    }
+
+    /// <summary>Collects the results in a response, and returns the keys that had results.</summary>
+    protected virtual IReadOnlyCollection<IndexKey> Collect(IndexStep step, IndexReply reply, DateTimeOffset now) =>
+        [.. step.Keys.Where(key => reply.Found.Contains(key.Value))];
+}
+
+/// <summary>Finds the index peers that are closest to a key.</summary>
+internal sealed class FindOperation(IndexNode node, IndexKey key, int count)
+    : IndexOperation(node, RpcMethods.IndexFind, [key], count, hitsToFinish: int.MaxValue, MaxReadsInFlight);
+
+/// <summary>Reads the records under some keys.</summary>
+internal sealed class GetOperation : IndexOperation
+{
+    private readonly IndexNode _node;
+    private readonly IndexQuery _query;
+    private readonly HashSet<ulong> _known;
+    private readonly HashSet<ByteString> _received = [];
+    private readonly List<IndexEntry> _entries;
+
+    public GetOperation(IndexNode node, IndexQuery query, DateTimeOffset now)
+        : base(node, RpcMethods.IndexGet, query.Keys, IndexLimits.Quorum, HitsPerRead, MaxReadsInFlight)
+    {
+        (_node, _query, _known) = (node, query, [.. query.KnownIds.Select(IndexEntry.ShortenId)]);
+        _entries = node.Read([.. query.Keys.Distinct()], _known, query.MaxBytes, now);
+    }
+
+    /// <summary>The newest version of each record that was found, highest priority first.</summary>
+    public IEnumerable<IndexEntry> Entries =>
+        _entries
+            .GroupBy(entry => entry.Identity)
+            .Select(versions => versions.MaxBy(entry => entry.Envelope.Time)!)
+            .OrderByDescending(entry => entry.Placement.Priority)
+            .ThenByDescending(entry => entry.Envelope.Time);
+
+    public override IndexRequest CreateRequest(IndexStep step)
+    {
+        var request = base.CreateRequest(step);
+        request.MaxBytes = (uint)GetBudget(step);
+
+        // Records that this peer stores or has already received are not needed again.
+        request.Known.Add(_known.Union(_entries.Where(entry => step.Keys.Contains(entry.Placement.Key)).Select(e => e.Id)).Take(IndexLimits.MaxKnownIds));
+        return request;
+    }
+
+    protected override IReadOnlyCollection<IndexKey> Collect(IndexStep step, IndexReply reply, DateTimeOffset now)
+    {
+        var budget = GetBudget(step);
+        foreach (var bytes in reply.Envelopes.TakeWhile(bytes => (budget -= bytes.Length) >= 0).Where(_received.Add))
+        {
+            if (_node.Open(bytes, now) is not { IsTermList: false } entry || !step.Keys.Contains(entry.Placement.Key))
+            {
+                return [];
+            }
+
+            if (!_known.Contains(entry.Id))
+            {
+                _entries.Add(entry);
+            }
+        }
+
+        // A claim to have records counts only if the caller has some, so that two liars cannot end a read with nothing.
+        return [.. base.Collect(step, reply, now).Where(key => _known.Count > 0 || _entries.Exists(entry => entry.Placement.Key == key))];
+    }
+
+    private long GetBudget(IndexStep step) => Math.Min((long)_query.MaxBytes * step.Keys.Count / _query.Keys.Count, IndexLimits.MaxReplyBytes);
+}
+
+/// <summary>Reads the postings of some terms. Requests carry only prefixes, and do not depend on the postings that arrive.</summary>
+internal sealed class SearchOperation : IndexOperation
+{
+    private readonly HashSet<IndexKey> _terms;
+    private readonly HashSet<Posting> _postings;
+
+    // Postings are unsigned, so they never end a search early.
+    public SearchOperation(IndexNode node, IReadOnlyList<IndexKey> terms, DateTimeOffset now)
+        : base(node, RpcMethods.IndexSearch, terms.Select(term => term.Prefix).Order(), IndexLimits.Quorum, hitsToFinish: int.MaxValue, MaxReadsInFlight)
+    {
+        _terms = [.. terms];
+        _postings = [.. terms.SelectMany(term => node.Store.Search(term.Prefix, now)).Where(posting => _terms.Contains(posting.Term))];
+    }
+
+    public IReadOnlyCollection<Posting> Postings => _postings;
+
+    protected override IReadOnlyCollection<IndexKey> Collect(IndexStep step, IndexReply reply, DateTimeOffset now)
+    {
+        var postings = reply.Postings.Take(IndexLimits.MaxPostingsPerPrefix * step.Keys.Count).Where(posting => _terms.Contains(new((uint)(posting >> 32))));
+        _postings.UnionWith(postings.Select(posting => new Posting(new((uint)(posting >> 32)), new((uint)posting))));
+        return [];
+    }
+}
+
+/// <summary>Writes records to the index peers of their positions. The positions in one shard share their requests.</summary>
+internal sealed class PutOperation(IndexNode node, IReadOnlyList<IndexEntry> entries)
+    : IndexOperation(node, RpcMethods.IndexPut, entries.SelectMany(entry => entry.Positions), IndexLimits.Quorum, hitsToFinish: int.MaxValue, MaxWritesInFlight)
+{
+    // Few enough for a laptop's connection limit.
+    private const int MaxWritesInFlight = 8;
+
+    public IReadOnlyList<IndexEntry> Entries => entries;
+
+    /// <summary>Returns the number of peers that accepted a record, at the position with the fewest.</summary>
+    public int CountReplicas(IndexEntry entry) => entry.Positions.Min(Lookup.GetHits);
+
+    public override IndexRequest CreateRequest(IndexStep step)
+    {
+        var request = base.CreateRequest(step);
+        var keys = step.Keys.ToHashSet();
+        request.Envelopes.Add(entries.Where(entry => entry.Positions.Any(keys.Contains)).Select(e => UnsafeByteOperations.UnsafeWrap(e.Envelope.Bytes)));
+        return request;
+    }
+}

@@ -1,0 +1,213 @@
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>Connects the index's state machines to RPC and timers. This type is thread-safe.</summary>
+internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchObserver
+{
+    private const int MaxRateLimitedCallers = 4096;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+    private readonly FrozenDictionary<string, IndexKind> _kinds;
+    private readonly DhtIndexRouting _routing;
+    private readonly IndexNode _node;
+    private readonly Publications _publications;
+    private readonly ShardSync _sync;
+    private readonly IndexClient _client;
+    private readonly ISwitch _network;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly KeyedRateLimiter<object> _requests = new(IndexLimits.RequestsPerMinute, MaxRateLimitedCallers);
+    private readonly WakeSignal[] _wake = [new(), new(), new()];
+    private ImmutableList<Subscription> _subscriptions = [];
+
+    public IndexService(IEnumerable<IndexKind> kinds, DhtIndexRouting routing, IRpc rpc, ISwitch network, TimeProvider time, ILogger<IndexService> logger)
+    {
+        (_routing, _network, _time, _logger) = (routing, network, time, logger);
+        _kinds = kinds.ToFrozenDictionary(kind => kind.EnvelopeType, StringComparer.Ordinal);
+        _node = new IndexNode(routing, IndexNode.CreateVerifier(_kinds), (ulong)Random.Shared.NextInt64(1, long.MaxValue));
+        _node.Stored += entry => _subscriptions.FindAll(s => s.Type == entry.Envelope.Type).ForEach(s => s.Handler(entry.Envelope));
+        (_publications, _sync) = (new Publications(_node), new ShardSync(_node));
+        _client = new IndexClient(rpc, network, routing.Forget, time);
+        foreach (var method in new[] { RpcMethods.IndexFind, RpcMethods.IndexGet, RpcMethods.IndexSearch, RpcMethods.IndexPut, RpcMethods.IndexSync })
+        {
+            rpc.Handle(method, (call, _) => new[] { Serve(call) }.ToAsyncEnumerable());
+        }
+    }
+
+    public void Publish(SignedEnvelope record)
+    {
+        var entry = (_kinds.TryGetValue(record.Type, out var kind) ? IndexEntry.Create(record, kind, _time.GetUtcNow()) : null)
+            ?? throw new ArgumentException($"The index does not accept this {record.Type} record: it is invalid, expired or not public.", nameof(record));
+        if (_routing.IsEnabled && Locked(_ => _publications.Add(entry)))
+        {
+            _wake[entry.IsTermList ? 1 : 0].Set();
+        }
+    }
+
+    public async Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(query.Keys.Count, IndexLimits.MaxKeys);
+        var read = Locked(now => new GetOperation(_node, query, now));
+        await _client.RunAsync(read, IndexLimits.ReadTimeout, cancellationToken).ConfigureAwait(false);
+        return new([.. read.Entries.Select(entry => entry.Envelope)], read.Lookup.IsComplete);
+    }
+
+    public async Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(terms.Count, IIndex.MaxSearchTerms);
+        var search = Locked(now => new SearchOperation(_node, terms, now));
+        await _client.RunAsync(search, IndexLimits.ReadTimeout, cancellationToken).ConfigureAwait(false);
+        return new([.. search.Postings], search.Lookup.IsComplete);
+    }
+
+    public async Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken)
+    {
+        var find = new FindOperation(_node, key, count);
+        await _client.RunAsync(find, IndexLimits.ReadTimeout, cancellationToken).ConfigureAwait(false);
+        return [.. find.Lookup.GetResponders(key).Take(count)];
+    }
+
+    public IDisposable Observe(string envelopeType, Action<SignedEnvelope> handler)
+    {
+        var subscription = new Subscription(this, envelopeType, handler);
+        ImmutableInterlocked.Update(ref _subscriptions, list => list.Add(subscription));
+        return subscription;
+    }
+
+    void ISwitchObserver.PeerIdentified(PeerRecord peer) => WakeAll();
+
+    void ISwitchObserver.PeerUpdated(PeerRecord peer) => WakeAll();
+
+    void ISwitchObserver.LimitedPeerIdentified(PeerRecord peer) => WakeAll();
+
+    void ISwitchObserver.PeerDisconnected(PeerId peer) { }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        using var observation = _network.Observe(this);
+        await Task.WhenAll(
+                RunLoopAsync(_wake[0], () => WriteNextAsync(termLists: false, stoppingToken), stoppingToken),
+                RunLoopAsync(_wake[1], () => WriteNextAsync(termLists: true, stoppingToken), stoppingToken),
+                RunLoopAsync(_wake[2], () => SyncNextAsync(stoppingToken), stoppingToken)
+            )
+            .ConfigureAwait(false);
+    }
+
+    private async Task RunLoopAsync(WakeSignal wake, Func<Task<bool>> runNext, CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            try
+            {
+                if (await runNext().ConfigureAwait(false))
+                {
+                    continue;
+                }
+            }
+            catch (Exception e) when (!stopping.IsCancellationRequested)
+            {
+                LogFailure(_logger, e);
+            }
+
+            var delay = Locked(now => _publications.GetNextDue(now) - now is { } due && due < PollInterval ? due : PollInterval);
+            await wake.WaitAsync(delay, _time, stopping).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<bool> WriteNextAsync(bool termLists, CancellationToken stopping)
+    {
+        if (Locked(now => _publications.TakeDue(termLists, now)) is not { } write)
+        {
+            return false;
+        }
+
+        await _client.RunAsync(write, IndexLimits.WriteTimeout, stopping).ConfigureAwait(false);
+        lock (_gate)
+        {
+            _publications.OnWritten(write, _time.GetUtcNow());
+        }
+
+        return true;
+    }
+
+    private async Task<bool> SyncNextAsync(CancellationToken stopping)
+    {
+        if (Locked(_sync.Begin) is not { } peer)
+        {
+            return false;
+        }
+
+        while (
+            Locked(_ => _sync.Next()) is { } request
+            && await _client.CallAsync(peer, RpcMethods.IndexSync, request, IndexSyncReply.Parser, stopping).ConfigureAwait(false) is ({ } reply, _)
+        )
+        {
+            lock (_gate)
+            {
+                _sync.OnReply(reply, _time.GetUtcNow());
+            }
+        }
+
+        return true;
+    }
+
+    private ReadOnlyMemory<byte> Serve(RpcCall call)
+    {
+        var source = _routing.GetSource(call.Caller);
+        if (!Locked(now => _requests.TryTake(source, now)))
+        {
+            throw new RpcException(RpcStatus.ResourceExhausted, $"Too many index requests; the maximum is {IndexLimits.RequestsPerMinute} per minute.");
+        }
+
+        try
+        {
+            if (call.Method == RpcMethods.IndexSync)
+            {
+                var sync = IndexSyncRequest.Parser.ParseFrom(call.Payload.Span);
+                return Locked(now => _node.ServeSync(sync, call.Caller, now)).ToByteArray();
+            }
+
+            var request = IndexRequest.Parser.ParseFrom(call.Payload.Span);
+            return IndexNode.IsValid(request)
+                ? Locked(now => _node.Serve(call.Method, request, call.Caller, source, now)).ToByteArray()
+                : throw new RpcException(RpcStatus.InvalidArgument, "The index request has no keys, or too many keys, IDs or records.");
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {call.Method} request.", e);
+        }
+    }
+
+    private T Locked<T>(Func<DateTimeOffset, T> action)
+    {
+        lock (_gate)
+        {
+            return action(_time.GetUtcNow());
+        }
+    }
+
+    private void WakeAll() => Array.ForEach(_wake, signal => signal.Set());
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Index maintenance failed and will be retried.")]
+    private static partial void LogFailure(ILogger logger, Exception exception);
+
+    private sealed class Subscription(IndexService owner, string type, Action<SignedEnvelope> handler) : IDisposable
+    {
+        public string Type => type;
+
+        public Action<SignedEnvelope> Handler => handler;
+
+        public void Dispose() => ImmutableInterlocked.Update(ref owner._subscriptions, list => list.Remove(this));
+    }
+}

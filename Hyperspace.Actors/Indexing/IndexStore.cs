@@ -1,0 +1,149 @@
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>
+/// The records that an index peer holds in memory. When a key or a kind is full, the sender with the largest share loses a record, so a flood from one address
+/// block displaces only its own records. This type is not thread-safe.
+/// </summary>
+internal sealed class IndexStore
+{
+    // Bounds the cost of a write, because each check scans all term lists.
+    private const int MaxCheckedTerms = 8;
+
+    private readonly Dictionary<ulong, Stored> _byId = [];
+    private readonly Dictionary<(string, PeerId, IndexKey, string), Stored> _byIdentity = [];
+    private readonly Dictionary<IndexKey, List<Stored>> _byKey = [];
+    private readonly List<Stored> _termLists = [];
+    private readonly Dictionary<IndexKind, long> _bytes = new(ReferenceEqualityComparer.Instance);
+    private ulong _arrivals;
+
+    public int Count => _byId.Count;
+
+    /// <summary>The size of all envelopes, in bytes.</summary>
+    public long Bytes => _bytes.Values.Sum();
+
+    public IndexEntry? Find(ulong id) => _byId.GetValueOrDefault(id)?.Entry;
+
+    /// <summary>Adds a record. Returns false if the record is known, has been replaced, or ranks too low for the remaining capacity.</summary>
+    /// <param name="entry">The record.</param>
+    /// <param name="source">The address block or peer whose share the record counts toward.</param>
+    /// <param name="isInShard">Returns whether this peer is responsible for a prefix.</param>
+    public bool Add(IndexEntry entry, object source, Func<IndexKey, bool> isInShard)
+    {
+        var previous = _byIdentity.GetValueOrDefault(entry.Identity);
+        if (_byId.ContainsKey(entry.Id) || previous?.Entry.Envelope.Time.CompareTo(entry.Envelope.Time) >= 0)
+        {
+            return false;
+        }
+
+        if (previous is not null)
+        {
+            Remove(previous);
+        }
+
+        var stored = new Stored(entry, source, ++_arrivals);
+        (_byId[entry.Id], _byIdentity[entry.Identity]) = (stored, stored);
+        _bytes[entry.Kind] = _bytes.GetValueOrDefault(entry.Kind) + entry.Envelope.Bytes.Length;
+        var list = entry.IsTermList ? _termLists : _byKey.GetValueOrDefault(entry.Placement.Key) ?? (_byKey[entry.Placement.Key] = []);
+        list.Add(stored);
+        if (list.Count > entry.Kind.MaxRecordsPerKey)
+        {
+            EnforceKeyLimit(stored, list, isInShard);
+        }
+
+        while (_bytes[entry.Kind] > entry.Kind.MaxStoreBytes)
+        {
+            var largest = _byId.Values.Where(other => other.IsKind(entry)).GroupBy(other => other.Source).MaxBy(group => group.Sum(other => other.Size))!;
+            Remove(largest.MinBy(other => other.Arrival)!);
+        }
+
+        return _byId.ContainsKey(entry.Id);
+    }
+
+    /// <summary>Returns the unexpired records under a key, by descending priority and then newest first.</summary>
+    public IEnumerable<IndexEntry> Get(IndexKey key, DateTimeOffset now) =>
+        (_byKey.GetValueOrDefault(key) ?? [])
+            .Select(stored => stored.Entry)
+            .Where(entry => entry.ExpiresAt > now)
+            .OrderByDescending(entry => entry.Placement.Priority)
+            .ThenByDescending(entry => entry.Envelope.Time);
+
+    /// <summary>Returns the postings under a prefix. Terms take turns, so a common term cannot crowd out a rare one.</summary>
+    public IEnumerable<Posting> Search(IndexKey prefix, DateTimeOffset now)
+    {
+        var (postings, counts) = (new List<(int Turn, Posting Posting)>(), new Dictionary<IndexKey, int>());
+        foreach (var stored in _termLists)
+        {
+            foreach (var term in stored.Entry.ExpiresAt > now ? stored.Entry.GetTerms(prefix) : [])
+            {
+                postings.Add((counts[term] = counts.GetValueOrDefault(term) + 1, new Posting(term, stored.Entry.Placement.Key)));
+            }
+        }
+
+        return postings.OrderBy(item => item.Turn).Take(IndexLimits.MaxPostingsPerPrefix).Select(item => item.Posting);
+    }
+
+    /// <summary>Returns the records that arrived after a cursor, in order of arrival. The cursor of each record follows it.</summary>
+    public IEnumerable<(IndexEntry Entry, ulong Cursor)> GetAfter(ulong cursor) =>
+        _byId.Values.Where(stored => stored.Arrival > cursor).OrderBy(stored => stored.Arrival).Select(stored => (stored.Entry, stored.Arrival));
+
+    public void RemoveExpired(DateTimeOffset now) => _byId.Values.Where(stored => stored.Entry.ExpiresAt <= now).ToList().ForEach(Remove);
+
+    private void EnforceKeyLimit(Stored added, List<Stored> list, Func<IndexKey, bool> isInShard)
+    {
+        var (entry, limit) = (added.Entry, added.Entry.Kind.MaxRecordsPerKey);
+        if (!entry.IsTermList)
+        {
+            EvictOver(limit, [.. list.Where(other => other.IsKind(entry))], _ => true);
+            return;
+        }
+
+        // A term list is worth its space if one of its terms in this shard is not yet common.
+        List<Stored> GetRivals(IndexKey term) => [.. list.Where(other => other.IsKind(entry) && other.Entry.HasTerm(term))];
+        var terms = entry.Terms.Where(term => isInShard(term.Prefix)).Take(MaxCheckedTerms).ToList();
+        if (terms.Count > 0 && terms.TrueForAll(term => GetRivals(term).Count > limit))
+        {
+            // An earlier list may be the only one with some other term, so it is evicted only if its sender has several.
+            EvictOver(limit, GetRivals(terms[0]), share => share.Count() > 1 || share.Contains(added));
+        }
+    }
+
+    private void EvictOver(int limit, List<Stored> rivals, Func<IEnumerable<Stored>, bool> isEvictable)
+    {
+        if (rivals.Count > limit)
+        {
+            var shares = rivals.GroupBy(stored => stored.Source).Where(share => isEvictable(share)).ToList();
+            var largest = shares.Max(share => share.Count());
+            var candidates = shares.Where(share => share.Count() == largest).SelectMany(share => share);
+            Remove(candidates.OrderBy(stored => stored.Entry.Placement.Priority).ThenByDescending(stored => stored.Arrival).First());
+        }
+    }
+
+    private void Remove(Stored stored)
+    {
+        var entry = stored.Entry;
+        _byId.Remove(entry.Id);
+        _byIdentity.Remove(entry.Identity);
+        _bytes[entry.Kind] -= stored.Size;
+        var list = entry.IsTermList ? _termLists : _byKey[entry.Placement.Key];
+        list.Remove(stored);
+        if (list.Count == 0 && !entry.IsTermList)
+        {
+            _byKey.Remove(entry.Placement.Key);
+        }
+    }
+
+    private sealed class Stored(IndexEntry entry, object source, ulong arrival)
+    {
+        public IndexEntry Entry => entry;
+
+        public object Source => source;
+
+        public ulong Arrival => arrival;
+
+        public int Size => entry.Envelope.Bytes.Length;
+
+        public bool IsKind(IndexEntry other) => ReferenceEquals(entry.Kind, other.Kind);
+    }
+}

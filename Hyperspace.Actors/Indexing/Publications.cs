@@ -1,0 +1,89 @@
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Indexing;
+
+/// <summary>The records that this peer published, and the schedule of their writes. This type does no I/O and is not thread-safe.</summary>
+internal sealed class Publications(IndexNode node)
+{
+    private readonly Dictionary<(string, PeerId, IndexKey, string), Publication> _records = [];
+
+    /// <summary>Adds a record, which is due immediately. Returns false if the same or a newer version was already published.</summary>
+    public bool Add(IndexEntry entry)
+    {
+        if (_records.GetValueOrDefault(entry.Identity)?.Entry.Envelope.Time.CompareTo(entry.Envelope.Time) >= 0)
+        {
+            return false;
+        }
+
+        _records[entry.Identity] = new Publication(entry);
+        if (_records.Count > IndexLimits.MaxPublications)
+        {
+            // The most numerous kind gives way, so that many ratings cannot displace the capability record.
+            var numerous = _records.Values.GroupBy(record => record.Entry.Envelope.Type).MaxBy(group => group.Count())!;
+            _records.Remove(numerous.MinBy(record => record.Entry.Envelope.Time)!.Entry.Identity);
+        }
+
+        node.Store.Add(entry, node.Routing.Self, _ => false);
+        return true;
+    }
+
+    /// <summary>Returns the next write, or null if none is due. Report its end with <see cref="OnWritten"/>.</summary>
+    /// <param name="termLists">Whether to write a term list or other records. A term list can take minutes in a large network, and must not delay them.</param>
+    /// <param name="now">The current time.</param>
+    public PutOperation? TakeDue(bool termLists, DateTimeOffset now)
+    {
+        _records.Where(record => record.Value.Entry.ExpiresAt <= now).ToList().ForEach(expired => _records.Remove(expired.Key));
+        var wanted = Math.Min(node.GetClosest(default, IndexLimits.MinServers).Count, IndexLimits.MinServers);
+        var due = _records.Values.Where(r => r.Entry.IsTermList == termLists && (now >= r.RepublishAt || (r.Replicas < wanted && now >= r.RetryAt)));
+        var (batch, bytes) = (new List<IndexEntry>(), 0);
+        foreach (var record in wanted == 0 ? [] : due.OrderBy(record => record.RepublishAt).Take(termLists ? 1 : IndexLimits.MaxPutRecords))
+        {
+            if ((bytes += record.Entry.Envelope.Bytes.Length) > IndexLimits.MaxPutBytes && batch.Count > 0)
+            {
+                break;
+            }
+
+            batch.Add(record.Entry);
+        }
+
+        return batch.Count > 0 ? new PutOperation(node, batch) : null;
+    }
+
+    /// <summary>Schedules the next write of each record. A record with too few replicas is retried with backoff while other peers could store it.</summary>
+    public void OnWritten(PutOperation write, DateTimeOffset now)
+    {
+        var peers = node.GetClosest(default, IndexLimits.Replicas);
+        var isSmall = peers.Count(peer => peer.IsServer) < IndexLimits.Replicas;
+        var interval = isSmall ? IndexLimits.SmallNetworkRepublishInterval : IndexLimits.RepublishInterval;
+        foreach (var entry in write.Entries)
+        {
+            if (_records.GetValueOrDefault(entry.Identity) is { } record && record.Entry == entry)
+            {
+                record.Replicas = write.CountReplicas(entry);
+
+                // Repeating a whole term list for one weak shard is expensive, and index peers copy records among themselves.
+                record.Replicas = !isSmall && record.Replicas > 0 ? Math.Max(record.Replicas, IndexLimits.MinServers) : record.Replicas;
+                record.Failures = record.Replicas < Math.Min(peers.Count, IndexLimits.MinServers) ? Math.Min(record.Failures + 1, 8) : 0;
+                record.RetryAt = record.Failures == 0 ? now : now + TimeSpan.FromSeconds(Math.Pow(4, record.Failures - 1));
+                record.RepublishAt = now + interval;
+            }
+        }
+    }
+
+    /// <summary>Returns the time of the next retry or republication after <paramref name="now"/>, or null if there is none.</summary>
+    public DateTimeOffset? GetNextDue(DateTimeOffset now) =>
+        _records.Values.Select(record => record.RetryAt > now ? record.RetryAt : record.RepublishAt).Where(at => at > now).Min(at => (DateTimeOffset?)at);
+
+    private sealed class Publication(IndexEntry entry)
+    {
+        public IndexEntry Entry => entry;
+
+        public int Replicas { get; set; }
+
+        public int Failures { get; set; }
+
+        public DateTimeOffset RetryAt { get; set; }
+
+        public DateTimeOffset RepublishAt { get; set; }
+    }
+}

@@ -1,0 +1,25 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Sharing;
+
+/// <summary>Adds the records that are published to the index to the <see cref="SharedLog"/>. <see cref="RecordingRpc"/> counts the index's requests.</summary>
+internal sealed class RecordingIndex(IIndex inner, SharedLog log) : IIndex
+{
+    public void Publish(SignedEnvelope record)
+    {
+        inner.Publish(record);
+        log.Record(new Route(Medium.Index, record.Type, Recipient.Public), record.Bytes.Span);
+    }
+
+    public Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken) => inner.GetAsync(query, cancellationToken);
+
+    public Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken) =>
+        inner.SearchAsync(terms, cancellationToken);
+
+    public Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken) =>
+        inner.FindPeersAsync(key, count, cancellationToken);
+
+    public IDisposable Observe(string envelopeType, Action<SignedEnvelope> handler) => inner.Observe(envelopeType, handler);
+}

@@ -1,0 +1,91 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Tests.Indexing;
+
+/// <summary>An index without a network, for tests of its users. Share one instance among the peers of a test.</summary>
+internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds) : IIndex
+{
+    private readonly Lock _gate = new();
+    private readonly IndexStore _store = new();
+    private readonly List<Subscription> _subscriptions = [];
+
+    public ConcurrentQueue<SignedEnvelope> Published { get; } = new();
+
+    public ConcurrentQueue<IndexQuery> Queries { get; } = new();
+
+    public ConcurrentQueue<IReadOnlyList<IndexKey>> Searches { get; } = new();
+
+    /// <summary>The peers among which <see cref="FindPeersAsync"/> chooses.</summary>
+    public IReadOnlyList<PeerId> Peers { get; set; } = [];
+
+    /// <summary>Reads wait for this task, to simulate a slow network.</summary>
+    public Task Available { get; set; } = Task.CompletedTask;
+
+    public void Publish(SignedEnvelope record)
+    {
+        var entry = (kinds.FirstOrDefault(kind => kind.EnvelopeType == record.Type) is { } found ? IndexEntry.Create(record, found, time.GetUtcNow()) : null)
+            ?? throw new ArgumentException($"The index does not accept this {record.Type} record.", nameof(record));
+        lock (_gate)
+        {
+            if (_store.Add(entry, record.Author, _ => true))
+            {
+                _subscriptions.FindAll(s => s.Type == record.Type).ForEach(s => s.Handler(record));
+            }
+        }
+
+        Published.Enqueue(record);
+    }
+
+    public async Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken)
+    {
+        Queries.Enqueue(query);
+        await Available.WaitAsync(cancellationToken);
+        lock (_gate)
+        {
+            return new([.. query.Keys.SelectMany(Read)], true);
+        }
+
+        IEnumerable<SignedEnvelope> Read(IndexKey key)
+        {
+            var budget = query.MaxBytes / query.Keys.Count;
+            var unknown = _store.Get(key, time.GetUtcNow()).Select(entry => entry.Envelope).Where(envelope => !query.KnownIds.Contains(envelope.Id));
+            return unknown.TakeWhile(envelope => (budget -= envelope.Bytes.Length) >= 0);
+        }
+    }
+
+    public async Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken)
+    {
+        Searches.Enqueue(terms);
+        await Available.WaitAsync(cancellationToken);
+        lock (_gate)
+        {
+            return new([.. terms.SelectMany(term => _store.Search(term.Prefix, time.GetUtcNow())).Where(p => terms.Contains(p.Term)).Distinct()], true);
+        }
+    }
+
+    public Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<PeerId>>([.. Peers.OrderBy(peer => peer.DhtPosition ^ key.Value).Take(count)]);
+
+    public IDisposable Observe(string envelopeType, Action<SignedEnvelope> handler)
+    {
+        lock (_gate)
+        {
+            _subscriptions.Add(new Subscription(this, envelopeType, handler));
+            return _subscriptions[^1];
+        }
+    }
+
+    private sealed record Subscription(InMemoryIndex Owner, string Type, Action<SignedEnvelope> Handler) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (Owner._gate)
+            {
+                Owner._subscriptions.Remove(this);
+            }
+        }
+    }
+}
