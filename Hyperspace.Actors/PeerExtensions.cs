@@ -15,7 +15,6 @@ using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Models.Embedding;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
@@ -61,6 +60,8 @@ public static class PeerExtensions
         services.AddChains();
         services.AddCircles();
         services.AddTrust();
+        services.AddSingleton(Ratings.IndexKind);
+        services.AddSingleton(SettlementRecords.IndexKind);
         services.AddNetwork(
             time => new Dictionary<string, IRecordValidator> { [CapabilityRecordValidator.Namespace] = new CapabilityRecordValidator(time) },
             time => new Dictionary<string, TopicValidator>
@@ -76,7 +77,8 @@ public static class PeerExtensions
             }
         );
         services.AddSharedLog();
-        return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) => builder
+        return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
+            builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithTransport()
                 .WithCircles()
@@ -88,20 +90,12 @@ public static class PeerExtensions
                 .WithFetch()
                 .WithLedger()
                 .WithReputation()
-                .WithReplicatedSets(registry =>
-                    [
-                        Ratings.CreateReplicatedSet(registry.Get<ActorKeys.Reputation>()),
-                        // A light peer does not need other peers' settlements.
-                        .. options.Profile == PeerProfile.Light
-                            ? []
-                            : (ReplicatedSet[])[SettlementRecords.CreateReplicatedSet(registry.Get<ActorKeys.Ledger>())],
-                    ]
-                )
                 .WithMatrix()
                 .WithTools()
                 .WithLearning()
                 .WithMemory()
                 .WithTasks()
-                .WithBootstrap());
+                .WithBootstrap()
+        );
     }
 }

@@ -12,10 +12,10 @@ public static class Topics
     /// <summary>The task type under which the outline of a run is published if the run's own task type is not public.</summary>
     public const string UntypedTaskType = "untyped";
 
-    /// <summary>The parent of all settlement topics. Peers that keep a ledger subscribe to this topic.</summary>
+    /// <summary>The prefix of the settlement topics. It is not a topic itself.</summary>
     public const string Settlements = "hyperspace/settlements";
 
-    /// <summary>The parent of all reputation topics. New peers subscribe to this topic.</summary>
+    /// <summary>The prefix of the reputation topics. It is not a topic itself.</summary>
     public const string Reputation = "hyperspace/reputation";
 
     /// <summary>The topic for votes on search results.</summary>
@@ -166,8 +166,8 @@ public static class RpcMethods
     /// <summary>Returns the card of an announced A2A agent. Unary: <c>AgentCardRequest</c> → <c>AgentCardReply</c>.</summary>
     public const string CapabilitiesCard = "capabilities.card";
 
-    /// <summary>Synchronizes ratings and settlements. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
-    public const string RecordsSync = "records.sync";
+    /// <summary>Delivers the caller's settlement with the callee. Unary: <c>Envelope</c> that contains a <c>Settlement</c> → empty.</summary>
+    public const string SettlementPut = "settlement.put";
 
     /// <summary>Synchronizes the trajectories of a task type. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
     public const string TrajectoriesSync = "trajectories.sync";

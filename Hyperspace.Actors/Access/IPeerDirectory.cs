@@ -36,6 +36,9 @@ public interface IPeerDirectory
     /// <summary>The circles of which this peer is a member.</summary>
     IReadOnlyList<CircleInfo> Circles { get; }
 
+    /// <summary>The IDs of the peers that the user trusts individually.</summary>
+    IReadOnlyCollection<string> TrustedPeers => [];
+
     /// <summary>Returns a peer's relation to this peer.</summary>
     PeerRelation GetRelation(string peerId);
 

@@ -6,7 +6,6 @@ using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Micropayments;
 
@@ -18,7 +17,6 @@ public static class MicropaymentsStores
         new(
             new DataFile(LedgerFile.FileName, DataFileUses.None, DataFileKind.Database) { SharedTables = () => LedgerFile.Shared },
             new DataFile(LedgerAuditor.FileName, DataFileUses.None, DataFileKind.Database),
-            new DataFile(RecordStore.GetFileName(SettlementRecords.SetName), DataFileUses.None, DataFileKind.Database),
             new DataFile(ChallengeKey.FileName, DataFileUses.Backup | DataFileUses.Export) { EnsureCreated = directory => ChallengeKey.LoadOrCreate(directory) }
         )
         {

@@ -17,6 +17,9 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     /// <summary>A callback that is invoked with each new table. Set it before the first update.</summary>
     public Action<TrustTable>? Changed { get; set; }
 
+    /// <summary>A callback that fetches the ratings of some strangers. Null in a process that has no network.</summary>
+    public Action<IReadOnlyList<string>>? PrefetchRequested { get; set; }
+
     /// <summary>The latest trust table.</summary>
     public TrustTable Table => _current.Table;
 
@@ -43,6 +46,16 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
 
     /// <inheritdoc/>
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);
+
+    /// <inheritdoc/>
+    public void PrefetchRatings(IEnumerable<string> providers)
+    {
+        var strangers = providers.Where(peer => peer != self && GetAssignedWeight(directory, peer) is null).Distinct(StringComparer.Ordinal);
+        if (strangers.Take(ReputationLimits.MaxFetchedCandidates).ToList() is { Count: > 0 } candidates)
+        {
+            PrefetchRequested?.Invoke(candidates);
+        }
+    }
 
     /// <summary>
     /// Replaces the trust table if its values have changed. Normally only the reputation actor calls this method. On a cluster member, the method is instead

@@ -33,4 +33,8 @@ internal interface ITrust
 
     /// <summary>Returns true if there is a record of failed calls to the peer, negative ratings of it, or false claims by it.</summary>
     bool HasNegativeEvidence(string peerId) => GetReputation(peerId) != MinReputationFilter.Unknown;
+
+    /// <summary>Fetches the ratings of a search's best candidates in the background, unless they are cached. Returns immediately.</summary>
+    /// <param name="providers">The candidates' peer IDs, best first.</param>
+    void PrefetchRatings(IEnumerable<string> providers) { }
 }

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -34,14 +34,11 @@ internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, Serv
 }
 
 /// <summary>A rating that was verified together with its receipt.</summary>
-internal sealed record VerifiedRating(string Ratee, string Rater, RatingEntry Entry, SignedEnvelope Envelope) : ISignedRecord;
+internal sealed record VerifiedRating(string Ratee, string Rater, RatingEntry Entry, SignedEnvelope Envelope);
 
 /// <summary>Signs, validates and parses receipts and ratings. This type does no I/O.</summary>
 public static class Ratings
 {
-    /// <summary>The name of the replicated set of ratings. The set's file has the same name.</summary>
-    internal const string SetName = "ratings";
-
     /// <summary>The maximum size in bytes of a rating's envelope, including the embedded receipt.</summary>
     public const int MaxBytes = 2048;
 
@@ -49,7 +46,7 @@ public static class Ratings
     public const string HiddenToolName = "-";
 
     private const int MaxReceiptBytes = 1024;
-    private const long MaxStrangerBytes = StrangerLimits.MaxRatingBytes * 22 / 100;
+    private const string AuthorSlot = "author";
     private const int Scale = 100;
     private const int CounterBits = 16;
     private const int SessionTagBytes = 16;
@@ -64,18 +61,29 @@ public static class Ratings
     // payer's also accept the receipt.
     private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(2);
 
+    // The index returns the newest ratings first. An agent's rating ranks as if it were this much newer.
+    private static readonly TimeSpan AgentRatingLead = TimeSpan.FromDays(7);
+
+    /// <summary>The rules for ratings in the index.</summary>
+    internal static IndexKind IndexKind { get; } =
+        new(EnvelopeTypes.Rating, Place)
+        {
+            MaxAge = ReputationLimits.IndexLifetime,
+            MaxRecordBytes = MaxBytes,
+            MaxRecordsPerKey = ReputationLimits.MaxRatingsPerKey,
+        };
+
     /// <summary>
-    /// Validates and parses the ratings on gossip topics that start with <see cref="Topics.Reputation"/>. A rating must arrive on the general reputation topic
-    /// or on the rated payee's topic. If only its timestamps are invalid, the rating is ignored, but the sender is not penalized. The reason is that each
-    /// rating includes a receipt that the payee dated. A malicious payee could otherwise get an honest payer penalized by choosing a date that some peers
-    /// reject.
+    /// Validates and parses the ratings on gossip topics that start with <see cref="Topics.Reputation"/>. A rating must arrive on the rated payee's topic. If
+    /// only its timestamps are invalid, the rating is ignored, but the sender is not penalized. The reason is that each rating includes a receipt that the
+    /// payee dated. A malicious payee could otherwise get an honest payer penalized by choosing a date that some peers reject.
     /// </summary>
     internal static RecordTopic<VerifiedRating> Topic { get; } = new(Validate);
 
     private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out VerifiedRating? verified)
     {
         verified = Read(data, out _);
-        return verified is null || (topic != Topics.Reputation && topic != Topics.ReputationFor(verified.Ratee)) ? Validation.Reject
+        return verified is null || topic != Topics.ReputationFor(verified.Ratee) ? Validation.Reject
             : ValidateTime(verified, now).Length > 0 ? Validation.Ignore
             : Validation.Accept;
     }
@@ -175,14 +183,35 @@ public static class Ratings
     }
 
     /// <summary>Reads a rating without checking when the rating and its receipt were signed.</summary>
-    private static VerifiedRating? Read(ReadOnlyMemory<byte> data, out string reason) =>
+    internal static VerifiedRating? Read(ReadOnlyMemory<byte> data, out string reason) =>
         Open(data, MaxBytes, EnvelopeTypes.Rating, out reason) is { } envelope ? Read(envelope, out reason) : null;
 
-    /// <summary>Creates the definition of the replicated set of ratings.</summary>
-    internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
-        new(SetName, Topics.Reputation, MaxAge, IsAcceptable, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), MaxStrangerBytes, consumer);
+    /// <summary>Returns the index key of the ratings that a payee has received.</summary>
+    internal static IndexKey GetPayeeKey(string payee) => IndexKey.For("ratings", payee);
 
-    /// <summary>Reads a rating from a verified circle record. Returns null if the rating is invalid or too old.</summary>
+    /// <summary>Returns the index key of the ratings that an author has given.</summary>
+    internal static IndexKey GetAuthorKey(string author) => IndexKey.For("ratings-by", author);
+
+    /// <summary>
+    /// Signs the copy of a rating that is stored at its author's key. A payee can issue receipts to any number of free identities and fill its own key, but not
+    /// the keys of its raters.
+    /// </summary>
+    internal static SignedEnvelope SealAuthorCopy(PeerIdentity author, SignedEnvelope rating) =>
+        SignedEnvelope.Seal(author.Keys, EnvelopeTypes.Rating, rating.Payload, rating.Time, slot: AuthorSlot);
+
+    /// <summary>Returns a rating's slot in the index. An author has two slots for each payee and scope.</summary>
+    internal static string GetIndexSlot(VerifiedRating rating) =>
+        $"{rating.Ratee}/{(int)rating.Entry.Scope}/{SHA256.HashData(Encoding.UTF8.GetBytes(rating.Entry.ReceiptId))[0] % 2}";
+
+    private static IndexPlacement? Place(SignedEnvelope envelope, DateTimeOffset now) =>
+        ReadVerified(envelope, now) is { } rating && Enum.IsDefined(rating.Entry.Scope)
+            ? new IndexPlacement(envelope.Slot == AuthorSlot ? GetAuthorKey(rating.Rater) : GetPayeeKey(rating.Ratee), GetIndexSlot(rating))
+            {
+                Priority = envelope.Time.WallMs + (rating.Entry.Scope == RatingScope.Automatic ? 0 : AgentRatingLead.TotalMilliseconds),
+            }
+            : null;
+
+    /// <summary>Reads a rating from a verified envelope. Returns null if the rating is invalid or too old.</summary>
     internal static VerifiedRating? ReadVerified(SignedEnvelope envelope, DateTimeOffset now) =>
         envelope.Type == EnvelopeTypes.Rating
         && envelope.Bytes.Length <= MaxBytes
@@ -191,8 +220,6 @@ public static class Ratings
         && ValidateTime(verified, now).Length == 0
             ? verified
             : null;
-
-    private static bool IsAcceptable(SignedEnvelope envelope, DateTimeOffset now) => ReadVerified(envelope, now) is not null;
 
     // Peers count only a rater's latest ratings, so a fixed number of slots bounds the circle's records. An automatic rating never replaces an agent's rating.
     private static string GetSlot(VerifiedReceipt receipt, RatingScope scope) =>

@@ -1,15 +1,16 @@
 using Akka.Actor;
-using Akka.Event;
 using Akka.Persistence;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Reputation;
-using Hyperspace.Contracts.Transport;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Reputation;
 
@@ -42,6 +43,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private readonly ShareMode _share;
     private readonly IPeerDirectory? _directory;
     private readonly ICircleRecords? _circleRecords;
+    private readonly IIndex? _index;
+    private readonly ITrafficBudget? _traffic;
     private readonly Action _onDirectoryChanged;
     private IDisposable? _circleRatings;
     private ReputationState _state;
@@ -54,7 +57,9 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         CurrentTrust current,
         IActorRef gossip,
         IPeerDirectory? directory,
-        ICircleRecords? circleRecords
+        ICircleRecords? circleRecords,
+        IIndex? index,
+        ITrafficBudget? traffic
     )
         : base("reputation", Journals.Default)
     {
@@ -63,7 +68,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _time = time;
         _currentTrust = current;
         _gossip = gossip;
-        (_share, _directory, _circleRecords) = (options.Share, directory, circleRecords);
+        (_share, _directory, _circleRecords, _index, _traffic) = (options.Share, directory, circleRecords, index, traffic);
+        _subscriptions = new RatingSubscriptions(index is not null && options.Profile == PeerProfile.Full ? identity.PeerId.ToString() : null);
         var self = Self;
         _onDirectoryChanged = () => self.Tell(TrustUpdateDue.Instance);
         var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Learning.Confirmations, directory);
@@ -74,7 +80,13 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             _state = _state.Apply(e);
             _strangerEntries += CountStrangerEntries(e);
         });
-        Recover<SnapshotOffer>(offer => _state = ((ReputationSnapshot)offer.Snapshot).Restore(empty));
+        Recover<RatingPublished>(e => RecoverPublished(e.Envelope));
+        Recover<SnapshotOffer>(offer =>
+        {
+            var snapshot = (ReputationSnapshot)offer.Snapshot;
+            _state = snapshot.Restore(empty);
+            _published = new PublishedRatings([.. snapshot.Published.Select(envelope => Ratings.Read(envelope, out _)).OfType<VerifiedRating>()]);
+        });
         Recover<RecoveryCompleted>(_ => OnRecoveryCompleted());
 
         Command<ReputationCommands.Replayed>(OnReplayed);
@@ -85,11 +97,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         Command<ReputationCommands.CallCompleted>(OnCalled);
         Command<FlushCalls>(_ => PersistCalls(ActorRefs.Nobody, () => { }));
         CommandAfterCalls<ReputationCommands.Rate>(OnRate);
-        CommandAfterCalls<ReputationCommands.Get>(get =>
-        {
-            UpdateTrust();
-            Sender.Tell(ReputationExplainer.Explain(_state, _currentTrust.Table, get.PeerId, _time.GetUtcNow()));
-        });
+        CommandAfterCalls<ReputationCommands.Get>(OnGet);
         CommandAfterCalls<ReputationCommands.GetReputations>(get =>
         {
             UpdateTrust();
@@ -97,15 +105,15 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         });
         CommandAfterCalls<Flush>(_ => SaveDeferredEvidence(Sender));
         Command<SnapshotDue>(_ => SaveDeferredEvidence(ActorRefs.Nobody));
-        Command<GossipBatch>(batch => OnRatings(batch.Messages.Select(message => Ratings.Topic.GetRecord(message, _time.GetUtcNow()))));
-        Command<CircleRatings>(batch =>
-            OnRatings(
-                batch.Records.Select(r => SignedEnvelope.OpenStored(r.Bytes, r.Id) is { } record ? Ratings.ReadVerified(record, _time.GetUtcNow()) : null)
-            )
+        Command<MergeRatings>(batch =>
+            OnRatings(batch.Records.Select(record => Ratings.ReadVerified(record, _time.GetUtcNow())), () => Sender.Tell(Akka.Done.Instance))
         );
-        Command<TrustUpdateDue>(_ => UpdateTrust());
-        Command<GossipPublished>(_ => { });
-        Command<Refusal>(refusal => Log.Warning("Gossip rejected a rating message: {0}", refusal.Message));
+        Command<TrustUpdateDue>(_ =>
+        {
+            UpdateTrust();
+            UpdateSubscriptions();
+        });
+        RegisterExchangeHandlers();
     }
 
     private PeerReputation GetReputation(string peerId) =>
@@ -129,6 +137,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         _directory?.Changed -= _onDirectoryChanged;
         _circleRatings?.Dispose();
+        _indexRatings?.Dispose();
+        _currentTrust.PrefetchRequested = null;
         base.PostStop();
     }
 
@@ -137,11 +147,11 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         UpdateTrust();
         Timers.StartPeriodicTimer(nameof(TrustUpdateInterval), TrustUpdateDue.Instance, TrustUpdateInterval);
         _directory?.Changed += _onDirectoryChanged;
+        StartExchange();
         var self = Self;
         _circleRatings = _circleRecords?.Subscribe("reputation", [EnvelopeTypes.Rating], async (records, cancellationToken) =>
         {
-            var batch = new CircleRatings([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]);
-            if (await self.Ask<object>(batch, MergeTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
+            if (await self.Ask<object>(new MergeRatings(records), MergeTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
             {
                 throw new IOException(refusal.Message);
             }
@@ -215,9 +225,10 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         Apply(call);
         ScheduleTrustUpdate();
+        OnProviderUsed(call.PeerId);
         if (call.Receipt is { } receipt && (_share != ShareMode.None || !receipt.Audience.IsPublic) && _autoRatingLimiter.TryAcquire(call.PeerId, call.At))
         {
-            Publish(receipt, Ratings.Seal(_identity, receipt, call.Ok ? 1 : -1, _clock.Next()));
+            TryPublish(receipt, call.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic);
         }
     }
 
@@ -234,16 +245,12 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         PersistAllFor(Sender, events, Apply, () =>
         {
             UpdateTrust();
-            foreach (var receipt in receipts)
-            {
-                Publish(receipt, Ratings.Seal(_identity, receipt, command.Value, time, ReputationState.GetScope(command)));
-            }
-
-            Sender.Tell(new PeersRated([.. events.Select(rating => rating.Ratee)], receipts.Count));
+            var shared = receipts.Count(receipt => TryPublish(receipt, command.Value, time, ReputationState.GetScope(command)));
+            Sender.Tell(new PeersRated([.. events.Select(rating => rating.Ratee)], shared));
         });
     }
 
-    private void OnRatings(IEnumerable<VerifiedRating?> ratings)
+    private void OnRatings(IEnumerable<VerifiedRating?> ratings, Action onMerged)
     {
         var now = _time.GetUtcNow();
         var accepted = new List<RatingAccepted>();
@@ -259,28 +266,15 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
 
         if (accepted.Count == 0)
         {
-            Sender.Tell(Akka.Done.Instance);
+            onMerged();
             return;
         }
 
         PersistWithinQuota(accepted, () =>
         {
             ScheduleTrustUpdate();
-            Sender.Tell(Akka.Done.Instance);
+            onMerged();
         });
-    }
-
-    private void Publish(VerifiedReceipt receipt, SignedEnvelope rating)
-    {
-        if (!rating.Audience.IsPublic)
-        {
-            _ = _circleRecords?.PublishAsync(rating);
-            return;
-        }
-
-        var bytes = rating.Bytes.ToArray();
-        _gossip.Tell(new GossipCommands.Publish(Topics.ReputationFor(receipt.Payee), bytes));
-        _gossip.Tell(new GossipCommands.Publish(Topics.Reputation, bytes));
     }
 
     private void Apply(IReputationEvent e)
@@ -302,7 +296,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     /// <summary>Persists the pending calls and the evidence that is held only in memory. The reply is <see cref="Akka.Done"/>.</summary>
     public sealed record Flush;
 
-    private sealed record CircleRatings(IReadOnlyList<(string Id, byte[] Bytes)> Records);
+    /// <summary>Merges ratings whose envelopes have been verified. The reply is <see cref="Akka.Done"/>.</summary>
+    public sealed record MergeRatings(IReadOnlyList<SignedEnvelope> Records);
 
     private sealed record ReplayDue(string Source);
 

@@ -2,10 +2,13 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Reputation;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -27,8 +30,8 @@ public static class ReputationExtensions
     /// <summary>
     /// Registers the reputation actor under <see cref="ActorKeys.Reputation"/>. Call this method after the engine is configured and
     /// <see cref="ActorKeys.Gossip"/> is registered. Requires <see cref="AddTrust"/> and the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/> and <see cref="PeerOptions"/>. To exchange ratings with other peers, also register <see cref="Ratings.Topic"/> as the
-    /// validator for the gossip topic <see cref="Contracts.Topics.Reputation"/>.
+    /// <see cref="TimeProvider"/> and <see cref="PeerOptions"/>. To exchange ratings with other peers, also register <see cref="IIndex"/>,
+    /// <see cref="Ratings.IndexKind"/>, and <see cref="Ratings.Topic"/> as the validator for the topic prefix <see cref="Contracts.Topics.Reputation"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithReputation(this AkkaConfigurationBuilder builder) =>
         builder
@@ -42,6 +45,8 @@ public static class ReputationExtensions
                         resolver.GetService<CurrentTrust>().Changed = table => write(table.ToCopy);
                     }
 
+                    // Earlier versions stored all gossiped ratings in this file.
+                    SqliteFile.Delete(Path.Combine(resolver.GetService<PeerOptions>().DataDirectory, "ratings.db"));
                     var gossip = registry.Get<ActorKeys.Gossip>();
                     var actor = ActorProps.Create(() =>
                         new ReputationActor(
@@ -52,7 +57,9 @@ public static class ReputationExtensions
                             resolver.GetService<CurrentTrust>(),
                             gossip,
                             resolver.GetService<IPeerDirectory>(),
-                            resolver.GetService<ICircleRecords>()
+                            resolver.GetService<ICircleRecords>(),
+                            resolver.GetService<IIndex>(),
+                            resolver.GetService<ITrafficBudget>()
                         )
                     );
                     registry.Register<ActorKeys.Reputation>(

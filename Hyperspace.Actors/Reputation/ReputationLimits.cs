@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>The limits on the amount of reputation data that a peer retains.</summary>
+/// <summary>The limits on the amount of reputation data that a peer retains, publishes and fetches.</summary>
 internal static class ReputationLimits
 {
     /// <summary>The maximum number of tracked peers. The peers about which there is the least evidence are evicted first.</summary>
@@ -23,4 +23,70 @@ internal static class ReputationLimits
 
     /// <summary>The maximum number of journal writes that strangers' evidence can cause between two snapshots.</summary>
     public const int MaxStrangerWrites = 12;
+
+    /// <summary>The maximum number of automatic public ratings in 24 hours.</summary>
+    public const int MaxAutomaticRatingsPerDay = 16;
+
+    /// <summary>The maximum number of public ratings by agents in 24 hours. Further ratings count only locally.</summary>
+    public const int MaxAgentRatingsPerDay = 32;
+
+    /// <summary>The maximum number of payees of which this peer has ratings in the index. Each one costs a daily renewal.</summary>
+    public const int MaxPublishedPayees = 96;
+
+    /// <summary>The part of <see cref="MaxPublishedPayees"/> that automatic ratings can fill.</summary>
+    public const int MaxAutomaticPayees = 64;
+
+    /// <summary>The number of most recently rated payees whose ratings are published again after a restart.</summary>
+    public const int MaxRepublishedPayees = 16;
+
+    /// <summary>The maximum number of ratings that an index peer stores for one payee or author.</summary>
+    public const int MaxRatingsPerKey = 64;
+
+    /// <summary>The number of best-ranked strangers in a search result whose ratings are fetched.</summary>
+    public const int MaxFetchedCandidates = 4;
+
+    /// <summary>The number of most trusted authors whose own ratings are fetched when a payee has more ratings than one read returns.</summary>
+    public const int MaxFetchedAuthors = 16;
+
+    /// <summary>The maximum size of the ratings that one read returns for a payee or an author, in bytes.</summary>
+    public const int MaxFetchBytesPerKey = 12_000;
+
+    /// <summary>The estimated cost of finding and connecting to the index peers of one key, in bytes.</summary>
+    public const int LookupCostBytes = 40_000;
+
+    /// <summary>The daily budget for background reads, in bytes, including lookups and duplicates.</summary>
+    public const int MaxFetchBytesPerDay = 4_000_000;
+
+    /// <summary>The maximum number of concurrent reads. Further requests are answered from the known ratings.</summary>
+    public const int MaxConcurrentFetches = 16;
+
+    /// <summary>The maximum number of keys whose last read is remembered.</summary>
+    public const int MaxCachedKeys = 1024;
+
+    /// <summary>The maximum number of providers whose reputation topics this peer follows.</summary>
+    public const int MaxFollowedProviders = 8;
+
+    /// <summary>The size of the ratings on one topic after which this peer leaves that topic for the rest of the day, in bytes.</summary>
+    public const int MaxTopicBytesPerDay = 16_000;
+
+    /// <summary>The size of the ratings on all topics after which this peer leaves them for the rest of the day, in bytes.</summary>
+    public const int MaxFollowBytesPerDay = 64_000;
+
+    /// <summary>The minimum interval between automatic public ratings of one payee.</summary>
+    public static readonly TimeSpan AutomaticRatingInterval = TimeSpan.FromHours(6);
+
+    /// <summary>The time for which the index stores a rating.</summary>
+    public static readonly TimeSpan IndexLifetime = TimeSpan.FromDays(30);
+
+    /// <summary>The minimum interval between background reads of one key.</summary>
+    public static readonly TimeSpan RefreshInterval = TimeSpan.FromHours(12);
+
+    /// <summary>The minimum interval before a failed background read is repeated, or before <c>reputation.get</c> reads a key again.</summary>
+    public static readonly TimeSpan MinFetchInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>The maximum time that <c>reputation.get</c> waits for one read. It makes at most two.</summary>
+    public static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(8);
+
+    /// <summary>The time after the last call to a provider for which this peer follows its reputation topic.</summary>
+    public static readonly TimeSpan FollowDuration = TimeSpan.FromHours(1);
 }

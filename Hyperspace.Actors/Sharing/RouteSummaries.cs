@@ -42,6 +42,7 @@ internal static class RouteSummaries
             RpcMethods.MemoryRecall => new(SharedKinds.Search, "Note search by hashes of the search terms"),
             RpcMethods.ToolStreamPay or RpcMethods.ChannelVoucher => new(SharedKinds.Payment, "Vouchers"),
             RpcMethods.ChannelOpen or RpcMethods.ChannelTopUp => new(SharedKinds.Payment, "Channel deposits"),
+            RpcMethods.SettlementPut => new(SharedKinds.Payment, "Settlement: the net amounts between this peer and the recipient"),
             RpcMethods.ChannelClose => new(SharedKinds.Payment, "Request to close a channel"),
             RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),
             RpcMethods.IndexSearch => new(SharedKinds.Search, "Index search by 12-bit prefixes of term hashes"),

@@ -62,15 +62,6 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
 
     private void Publish(GossipCommands.Publish command)
     {
-        if (_topics.TryGetValue(command.Topic, out var subscription) && subscription.LocalEchoSubscribers.Count > 0)
-        {
-            var localMessage = new GossipReceived(command.Topic, "", command.Data);
-            foreach (var subscriber in subscription.LocalEchoSubscribers)
-            {
-                subscriber.Tell(localMessage);
-            }
-        }
-
         _pubSub
             .PublishAsync(command.Topic, command.Data)
             .PipeTo(
@@ -108,11 +99,6 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
             Context.Watch(Sender);
         }
 
-        if (command.IncludeLocal)
-        {
-            subscription.LocalEchoSubscribers.Add(Sender);
-        }
-
         Sender.Tell(new GossipSubscribed(command.Topic));
     }
 
@@ -121,7 +107,6 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         if (_topics.TryGetValue(topic, out var subscription) && subscription.Subscribers.Contains(subscriber))
         {
             subscription.Subscribers = subscription.Subscribers.Remove(subscriber);
-            subscription.LocalEchoSubscribers.Remove(subscriber);
             if (subscription.Subscribers.Count == 0)
             {
                 subscription.Handle?.Dispose();
@@ -195,8 +180,5 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
             get => _subscribers;
             set => _subscribers = value;
         }
-
-        /// <summary>The subscribers that also receive messages published by this peer.</summary>
-        public HashSet<IActorRef> LocalEchoSubscribers { get; } = [];
     }
 }

@@ -41,8 +41,9 @@ public sealed record LedgerAudit([MaxLength(240)] string? Account = null) : IReq
 /// result also shows whether the two sides of each debt report the same amount.
 /// </summary>
 /// <param name="Round">Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.</param>
+/// <param name="PeerId">Fetches this peer's settlements from the network, and lists only the received settlements by or about it.</param>
 [Method("ledger.settlements"), Repeatable]
-public sealed record LedgerSettlements([MaxLength(32)] string? Round = null) : IRequest<Settlements>;
+public sealed record LedgerSettlements([MaxLength(32)] string? Round = null, [MaxLength(128)] string? PeerId = null) : IRequest<Settlements>;
 
 /// <summary>
 /// Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically

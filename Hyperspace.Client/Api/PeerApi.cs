@@ -89,7 +89,7 @@ public sealed record ReputationExplain([MaxLength(128)] string PeerId) : IReques
 
 /// <summary>
 /// Rates another peer's service. Pass exactly one of peerId, sessionId and requestId. If this peer has a payment receipt from the rated peer, the rating is
-/// also gossiped to the network.
+/// also shared with other peers.
 /// </summary>
 /// <param name="Value">The rating. Negative values are bad, and positive values are good.</param>
 /// <param name="PeerId">The ID of the peer to rate.</param>
@@ -332,7 +332,7 @@ public sealed record ReputationReason(string Kind, double For, double Against, s
 
 /// <summary>The result of rating one or more peers.</summary>
 /// <param name="Peers">The IDs of the rated peers.</param>
-/// <param name="Gossiped">The number of ratings that were gossiped.</param>
+/// <param name="Gossiped">The number of ratings that were shared with other peers. Public ratings have a daily limit.</param>
 public sealed record RatedPeers(IReadOnlyList<string> Peers, int Gossiped);
 
 /// <summary>A message received on a subscribed gossip topic.</summary>

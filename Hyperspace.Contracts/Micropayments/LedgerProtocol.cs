@@ -49,7 +49,8 @@ public static class LedgerCommands
     /// <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Round">The round to return, or null for the most recent rounds.</param>
-    public sealed record GetSettlements(string? Round);
+    /// <param name="PeerId">The peer whose settlements to fetch from its ledger peers, or null to fetch only those that counterparties did not deliver.</param>
+    public sealed record GetSettlements(string? Round, string? PeerId = null);
 
     /// <summary>Gets this peer's income totals. Replies with <see cref="LedgerIncome"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="By">The field to group by.</param>
@@ -145,7 +146,11 @@ public sealed record SettlementLineView(string Counterparty, LedgerAmount Net, L
 /// <param name="Round">The round ID, which is the start of the round's period in UTC, such as <c>20261123T075000Z</c>.</param>
 /// <param name="Lines">The settlement lines, one per counterparty and currency.</param>
 /// <param name="Published">Whether the settlement has been published to the network. Always true for settlements from other peers.</param>
-public sealed record SettlementView(string PeerId, string Round, IReadOnlyList<SettlementLineView> Lines, bool Published);
+public sealed record SettlementView(string PeerId, string Round, IReadOnlyList<SettlementLineView> Lines, bool Published)
+{
+    /// <summary>Whether the settlement has only its author's lines about this peer.</summary>
+    public bool IsExcerpt { get; init; }
+}
 
 /// <summary>A comparison of what two peers each say they owe one another for one settlement period (round).</summary>
 /// <param name="Round">The round ID.</param>

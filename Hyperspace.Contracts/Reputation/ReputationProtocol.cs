@@ -73,8 +73,8 @@ public static class ReputationCommands
     public sealed record Predicted(string Source, IReadOnlyList<Replay> Added);
 
     /// <summary>
-    /// Reports that this peer's call to a provider has ended. If the call was paid and has a receipt, this peer occasionally gossips a rating of the provider.
-    /// No reply is sent.
+    /// Reports that this peer's call to a provider has ended. If the call was paid and has a receipt, this peer occasionally publishes a rating of the
+    /// provider. No reply is sent.
     /// </summary>
     /// <param name="PeerId">The provider's peer ID.</param>
     /// <param name="Ok">Whether the provider returned a result.</param>
@@ -84,7 +84,7 @@ public static class ReputationCommands
 
     /// <summary>
     /// Records an agent's rating of other peers. Set exactly one ID to select whom to rate: a single peer, all peers paid in a session, or the payee of a
-    /// request. The rating always has its full weight locally. It is gossiped only if the rated peer issued a payment receipt. Replies with
+    /// request. The rating always has its full weight locally. It is shared only if the rated peer issued a payment receipt. Replies with
     /// <see cref="PeersRated"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="PeerId">The ID of the peer to rate.</param>
@@ -93,7 +93,9 @@ public static class ReputationCommands
     /// <param name="Value">The rating, from −1 (bad) to 1 (good).</param>
     public sealed record Rate(string? PeerId, SessionId? SessionId, string? RequestId, double Value);
 
-    /// <summary>Gets a peer's reputation and the evidence behind it. Replies with <see cref="ReputationView"/>.</summary>
+    /// <summary>
+    /// Gets a peer's reputation and the evidence behind it, after fetching its ratings if they are not recent. Replies with <see cref="ReputationView"/>.
+    /// </summary>
     public sealed record Get(string PeerId);
 
     /// <summary>Gets the reputations of several peers, without the supporting evidence. Replies with <see cref="PeerReputations"/>.</summary>
@@ -114,7 +116,7 @@ public sealed record PaidCall(Amount Cost, DateTimeOffset StartedAt, byte[]? Rec
 
 /// <summary>Confirms that a rating was persisted.</summary>
 /// <param name="Peers">The IDs of the rated peers.</param>
-/// <param name="Gossiped">The number of ratings that were gossiped. A rating is gossiped only if a receipt from the rated peer exists.</param>
+/// <param name="Gossiped">The number of ratings that were shared. Sharing requires a receipt from the rated peer, and has a daily limit.</param>
 public sealed record PeersRated(IReadOnlyList<string> Peers, int Gossiped);
 
 /// <summary>One category of evidence for or against a peer.</summary>

@@ -10,9 +10,7 @@ public static class GossipCommands
     /// Subscribes the sender to a topic. Each message on the topic is delivered as a <see cref="GossipReceived"/> until the subscribing actor stops or
     /// unsubscribes. Replies with <see cref="GossipSubscribed"/>.
     /// </summary>
-    /// <param name="Topic">The topic name.</param>
-    /// <param name="IncludeLocal">Whether to also deliver messages that this peer publishes.</param>
-    public sealed record Subscribe(string Topic, bool IncludeLocal = false);
+    public sealed record Subscribe(string Topic);
 
     /// <summary>Unsubscribes the sender from a topic.</summary>
     public sealed record Unsubscribe(string Topic);
@@ -26,7 +24,7 @@ public sealed record GossipSubscribed(string Topic);
 
 /// <summary>A message received on a gossip topic.</summary>
 /// <param name="Topic">The topic name.</param>
-/// <param name="From">The author's peer ID, or an empty string if this peer published the message.</param>
+/// <param name="From">The author's peer ID.</param>
 /// <param name="Data">The message payload.</param>
 public sealed record GossipReceived(string Topic, string From, byte[] Data)
 {
@@ -37,9 +35,3 @@ public sealed record GossipReceived(string Topic, string From, byte[] Data)
     [System.Runtime.Serialization.IgnoreDataMember]
     public object? Record { get; init; }
 }
-
-/// <summary>
-/// A batch of messages for one topic. Each message either arrived by gossip or was fetched from a connected peer to fill a gap. The receiver replies with
-/// <c>Done</c> after it has merged the messages into its state.
-/// </summary>
-public sealed record GossipBatch(IReadOnlyList<GossipReceived> Messages);

@@ -315,14 +315,14 @@ public sealed partial class DisclosureTests : IAsyncLifetime
 
         // The eavesdropper even guesses the task types. Memory sets are named by vnode.
         var guessed = planter.Inputs.Where(marker => marker.Value.Contains("type", StringComparison.OrdinalIgnoreCase)).Select(marker => marker.Key);
-        string[] sets = ["", "general", "ratings", "settlements", .. guessed];
+        string[] sets = ["", "general", .. guessed];
         foreach (var target in targets)
         {
             var id = PeerId.Parse(target.Id);
             foreach (var method in methods)
             {
                 await CallAndDiscardAsync(rpc, id, method, []);
-                foreach (var set in method is RpcMethods.TrajectoriesSync or RpcMethods.RecordsSync ? sets : [])
+                foreach (var set in method is RpcMethods.TrajectoriesSync ? sets : [])
                 {
                     await new SyncClient(rpc, network, method).PullAsync(id, new SetReconciliation(set, IdSet.Empty), (_, _) => Task.FromResult(true), default);
                 }

@@ -19,20 +19,13 @@ public sealed class DataDirectoryTests : IDisposable
     {
         Skip.If(OperatingSystem.IsWindows(), UnixFiles.Missing);
         var directory = _parent.CreateSubdirectory("Ann's peer; Mode=ReadOnly");
+
+        // The files of earlier versions are deleted.
+        await File.WriteAllTextAsync(Path.Combine(directory.FullName, "ratings.db"), "");
+        await File.WriteAllTextAsync(Path.Combine(directory.FullName, "settlements.db"), "");
         await using (await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, 0, default))
         {
-            string[] databases =
-            [
-                "journal.db",
-                "learning.db",
-                "ledger.db",
-                "matrix.db",
-                "memory.db",
-                "payments.db",
-                "prices.db",
-                "ratings.db",
-                "settlements.db",
-            ];
+            string[] databases = ["journal.db", "learning.db", "ledger.db", "matrix.db", "memory.db", "payments.db", "prices.db"];
             await Eventually.PollAsync(
                 () => Task.FromResult(string.Join(' ', directory.EnumerateFiles("*.db").Select(file => file.Name).Order(StringComparer.Ordinal))),
                 names => names == string.Join(' ', databases)

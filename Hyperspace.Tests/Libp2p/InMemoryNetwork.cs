@@ -16,7 +16,12 @@ internal sealed class InMemoryNetwork
         var bytes = new byte[32];
         BitConverter.TryWriteBytes(bytes, seed);
         using var keys = KeyPair.FromSeed(bytes);
-        var added = new InMemorySwitch(this, keys.PeerId, Multiaddr.Parse($"/ip4/127.0.0.1/tcp/{10_000 + seed}"));
+        return Add(keys.PeerId, 10_000 + seed);
+    }
+
+    public InMemorySwitch Add(PeerId peer, int port = 10_000)
+    {
+        var added = new InMemorySwitch(this, peer, Multiaddr.Parse($"/ip4/127.0.0.1/tcp/{port}"));
         _switches[added.LocalPeer] = added;
         return added;
     }

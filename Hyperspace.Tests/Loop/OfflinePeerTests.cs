@@ -4,7 +4,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Tests that a peer that was offline catches up on the gossip that it missed.</summary>
+/// <summary>Tests that a peer that was offline fetches the ratings and settlements that it missed.</summary>
 public sealed class OfflinePeerTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-away-");
@@ -32,37 +32,35 @@ public sealed class OfflinePeerTests : IAsyncLifetime
         await _pair.Payer.Api.CallAsync("reputation.rate", new JsonObject { ["sessionId"] = session, ["value"] = -1 });
         await _pair.Payer.Api.CallAsync("ledger.closeRound");
         await _pair.UntilAsync("the online peer has received the rating and the settlement", async () =>
-            (await GetGossipStateAsync(stayed)).Settlements.Count > 0 && (await GetGossipStateAsync(stayed)).Reputation != 0.5
+            (await FetchAsync(stayed)).Settlements.Count > 0 && (await FetchAsync(stayed)).Reputation != 0.5
         );
-        var expected = await GetGossipStateAsync(stayed);
+        var expected = await FetchAsync(stayed);
 
-        // Periodic sync is disabled, so only the sync after connecting can deliver the missed records.
-        await using var away = await StartAsync("away", new LearningOptions { SyncInterval = HangGuard.Never });
+        await using var away = await StartAsync("away");
         await Eventually.TrueAsync(
             async () =>
             {
-                var known = await GetGossipStateAsync(away);
+                var known = await FetchAsync(away);
                 return JsonNode.DeepEquals(expected.Settlements, known.Settlements) && Math.Abs(expected.Reputation - known.Reputation) < 0.001;
             },
             what: "the reconnected peer has the same reputation and settlements"
         );
     }
 
-    /// <summary>Returns the payee's reputation at a peer, and the settlements that the peer has received.</summary>
-    private async Task<(double Reputation, JsonArray Settlements)> GetGossipStateAsync(PeerProcess peer)
+    /// <summary>Returns the payee's reputation at a peer, and the payer's settlements.</summary>
+    private async Task<(double Reputation, JsonArray Settlements)> FetchAsync(PeerProcess peer)
     {
         using var api = Hyperspace.Host.Api.ApiClient.ForDataDirectory(Path.GetDirectoryName(peer.TokenFile)!);
         var reputation = await api.CallAsync("reputation.get", new JsonObject { ["peerId"] = _pair.Payee.PeerId });
-        var settlements = await api.CallAsync("ledger.settlements");
+        var settlements = await api.CallAsync("ledger.settlements", new JsonObject { ["peerId"] = _pair.Payer.PeerId });
         return (reputation!["reputation"]!.GetValue<double>(), settlements!["heard"]!.AsArray());
     }
 
-    private Task<PeerProcess> StartAsync(string name, LearningOptions? learning = null) =>
+    private Task<PeerProcess> StartAsync(string name) =>
         PeerProcess.StartAsync(
             new PeerOptions
             {
                 DataDirectory = Path.Combine(_directory.FullName, name),
-                Learning = learning ?? new LearningOptions(),
                 Bootstrap = [Hyperspace.Libp2p.Multiformats.Multiaddr.Parse(_pair.Payee.Listen)],
             },
             apiPort: 0,

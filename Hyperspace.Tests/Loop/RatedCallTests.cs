@@ -26,7 +26,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         var receipt = (await _pair.InvokeAsync(session, 1))!["receipt"]!;
         var requestId = receipt["requestId"]!.GetValue<string>();
 
-        // The payer rates the successful call automatically, once a minute.
+        // The payer rates the first call automatically.
         var (first, envelope) = await listener.NextAsync();
         Assert.Equal(
             (_pair.Payee.PeerId, _pair.Payer.PeerId, requestId, 1.0, 1_000UL),
@@ -93,7 +93,10 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
             new HybridTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), 0)
         );
         refusal = await Assert.ThrowsAsync<CommandException>(() =>
-            _pair.Payer.Api.CallAsync("gossip.publish", new JsonObject { ["topic"] = Topics.Reputation, ["data"] = Convert.ToBase64String(forged.Bytes.Span) })
+            _pair.Payer.Api.CallAsync(
+                "gossip.publish",
+                new JsonObject { ["topic"] = Topics.ReputationFor(_pair.Payee.PeerId), ["data"] = Convert.ToBase64String(forged.Bytes.Span) }
+            )
         );
         Assert.Equal(ErrorCodes.BadEnvelope, refusal.Code);
     }

@@ -7,7 +7,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Subscribes to the ratings that a peer receives, using the peer's WebSocket API.</summary>
+/// <summary>Subscribes to the ratings of a peer, using the peer's WebSocket API.</summary>
 internal sealed class RatingListener : IDisposable
 {
     private static readonly TimeSpan Timeout = HangGuard.Timeout;
@@ -25,7 +25,7 @@ internal sealed class RatingListener : IDisposable
             ["jsonrpc"] = "2.0",
             ["id"] = 1,
             ["method"] = "gossip.subscribe",
-            ["params"] = new JsonObject { ["topic"] = Topics.Reputation },
+            ["params"] = new JsonObject { ["topic"] = Topics.ReputationFor(peer.PeerId) },
         };
         await listener._socket.SendAsync(
             Encoding.UTF8.GetBytes(subscribe.ToJsonString()),

@@ -18,7 +18,7 @@ public sealed class StreamRatingTests : IAsyncLifetime
         var session = await _streaming.Pair.BeginAsync(1m);
         var whole = await _streaming.StreamAsync(session, tokens: 501, ahead: 64, perVoucher: 32, maxCost: 0.1m);
 
-        // The payer rates the stream automatically, once a minute.
+        // The payer rates the first stream automatically.
         var (rating, _) = await listener.NextAsync();
         Assert.Equal(
             (RequestOf(whole), 752UL, 1.0, _streaming.Pair.Payee.PeerId),

@@ -5,12 +5,10 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Ledger;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
@@ -134,10 +132,6 @@ public sealed class CircleReputationTests
         var (reputation, ledger) = (registry.Get<ActorKeys.Reputation>(), registry.Get<ActorKeys.Ledger>());
         var strangers = Enumerable.Range(10, 10).Select(i => RatingsTests.CreateIdentity((byte)i)).ToList();
 
-        // These stores stand in for the peer's own, whose actors would drop most of the flood by their rate limit.
-        var folder = Directory.CreateDirectory(Path.Combine(peer.DataDirectory, "sets")).FullName;
-        using var ratings = RecordStore.Open(folder, "ratings", _directory, Ratings.CreateReplicatedSet(reputation).MaxStrangerBytes);
-        using var settlements = RecordStore.Open(folder, "settlements", _directory, SettlementRecords.CreateReplicatedSet(ledger).MaxStrangerBytes);
         await peer.CallAsync("ledger.settlements");
         var before = GetDiskBytes();
         for (var round = 0; round < 12; round++)
@@ -157,10 +151,8 @@ public sealed class CircleReputationTests
                         [.. Enumerable.Range(0, 20).Select(a => new Replay($"{stranger.PeerId}{round}{a}", 1, 0))]
                     )
                 );
-                await reputation.Ask<Akka.Done>(Batch(Topics.Reputation, rated), HangGuard.Timeout);
-                await ledger.Ask<Akka.Done>(Batch(Topics.Settlements, settled), HangGuard.Timeout);
-                rated.ForEach(record => ratings.Put(record));
-                settlements.Put(settled.Single());
+                await reputation.Ask<Akka.Done>(new ReputationActor.MergeRatings(rated), HangGuard.Timeout);
+                await ledger.Ask<Akka.Done>(new LedgerActor.StoreSettlements(settled), HangGuard.Timeout);
             }
         }
 
@@ -169,8 +161,6 @@ public sealed class CircleReputationTests
         Assert.NotEmpty((await peer.CallAsync("ledger.settlements"))["heard"]!.AsArray());
 
         long GetDiskBytes() => new DirectoryInfo(peer.DataDirectory).GetFiles("*.db*", SearchOption.AllDirectories).Sum(file => file.Length);
-        static GossipBatch Batch(string topic, IEnumerable<SignedEnvelope> records) =>
-            new([.. records.Select(record => new GossipReceived(topic, record.Author.ToString(), record.Bytes.ToArray()))]);
     }
 
     private static HybridTime Time(DateTimeOffset at) => new((ulong)at.ToUnixTimeMilliseconds(), 1);

@@ -21,14 +21,14 @@ public sealed class RatingsTests
     private static readonly PeerIdentity Payee = CreateIdentity(2);
 
     [Fact]
-    public void Rating_with_a_receipt_is_accepted_on_the_global_and_ratee_topics()
+    public void Rating_with_a_receipt_is_accepted_only_on_the_ratee_topic()
     {
         var rating = Ratings.Seal(Payer, Receipt(), -0.5, Time(1));
         var received = Ratings.Read(rating.Bytes, Now, out _)!;
         Assert.Equal((Payee.PeerId.ToString(), Payer.PeerId.ToString()), (received.Ratee, received.Rater));
         Assert.Equal(("r-1", -0.5, 250_000ul), (received.Entry.ReceiptId, received.Entry.Value, received.Entry.PaidMicroUnits));
         var validate = Ratings.Topic.CreateValidator(new FakeTimeProvider(Now));
-        Assert.Equal(Validation.Accept, validate(Message(Topics.Reputation, rating)));
+        Assert.Equal(Validation.Reject, validate(Message("hyperspace/reputation", rating)));
         Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(received.Ratee), rating)));
         Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationFor(received.Rater), rating)));
     }
@@ -209,7 +209,9 @@ public sealed class RatingsTests
         );
         Assert.Equal(
             Validation.Reject,
-            Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(Message(Topics.Reputation, Ratings.Seal(Payer, receipt, 1, Time(1))))
+            Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(
+                Message(Topics.ReputationFor(Payee.PeerId.ToString()), Ratings.Seal(Payer, receipt, 1, Time(1)))
+            )
         );
     }
 
@@ -222,13 +224,13 @@ public sealed class RatingsTests
     public void Stale_or_future_rating_is_ignored_without_penalizing_the_forwarder(int secondsLater, int receiptAhead, Validation expected)
     {
         var rating = Ratings.Seal(Payer, ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
-        var (time, message) = (new FakeTimeProvider(Now.AddSeconds(secondsLater)), Message(Topics.Reputation, rating));
+        var (time, message) = (new FakeTimeProvider(Now.AddSeconds(secondsLater)), Message(Topics.ReputationFor(Payee.PeerId.ToString()), rating));
         Assert.Equal(expected, Ratings.Topic.CreateValidator(time)(message));
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
         // A forged rating is rejected regardless of its timestamp.
         var forged = Ratings.Seal(CreateIdentity(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
-        Assert.Equal(Validation.Reject, Ratings.Topic.CreateValidator(time)(Message(Topics.Reputation, forged)));
+        Assert.Equal(Validation.Reject, Ratings.Topic.CreateValidator(time)(Message(Topics.ReputationFor(Payee.PeerId.ToString()), forged)));
     }
 
     [Theory]
@@ -241,7 +243,10 @@ public sealed class RatingsTests
         var held = Ratings.ReadReceipt(receipt.Bytes, out _);
         Assert.Equal(wallMs == 253_402_300_799_999, held is not null);
         var rating = Ratings.Seal(Payer, held ?? Receipt(), 1, new HybridTime(wallMs, uint.MaxValue));
-        Assert.NotEqual(Validation.Accept, Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(Message(Topics.Reputation, rating)));
+        Assert.NotEqual(
+            Validation.Accept,
+            Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(Message(Topics.ReputationFor(Payee.PeerId.ToString()), rating))
+        );
         Assert.Null(
             ReputationState
                 .Empty(Payer.PeerId.ToString(), 2)

@@ -4,6 +4,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -11,6 +12,8 @@ using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Indexing;
+using Hyperspace.Tests.Learning;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
@@ -21,8 +24,14 @@ public sealed class ReputationActorTests
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
     private static readonly PeerIdentity Me = RatingsTests.CreateIdentity(1);
     private static readonly PeerIdentity Shop = RatingsTests.CreateIdentity(2);
+    private static readonly string ShopId = Shop.PeerId.ToString();
     private readonly FakeTimeProvider _time = new(Now);
-    private readonly Channel<GossipCommands.Publish> _published = Channel.CreateUnbounded<GossipCommands.Publish>();
+    private readonly Channel<object> _gossip = Channel.CreateUnbounded<object>();
+    private readonly FakePeerDirectory _directory = new(others: PeerRelation.Stranger);
+    private readonly LearningPeer.CircleRecorder _circles = new();
+    private InMemoryIndex _index;
+
+    public ReputationActorTests() => _index = new InMemoryIndex(_time, Ratings.IndexKind);
 
     [Fact]
     public async Task Reputation_is_exposed_through_ITrust_and_survives_a_restart()
@@ -85,31 +94,34 @@ public sealed class ReputationActorTests
     }
 
     [Fact]
-    public async Task Automatic_ratings_of_paid_calls_are_gossiped_at_most_once_a_minute()
+    public async Task First_paid_call_and_agent_ratings_are_published_and_reach_a_new_index_after_a_restart()
     {
         await using var engine = await StartAsync();
         var actor = engine.Get<ActorKeys.Reputation>();
         foreach (var request in new[] { "r-1", "r-2" })
         {
-            actor.Tell(
-                new ReputationCommands.CallCompleted(Shop.PeerId.ToString(), false, RatingsTests.Paid(RatingsTests.ReceiptOf(Shop, Me, request, Now)), new("s"))
-            );
+            var paid = RatingsTests.Paid(RatingsTests.ReceiptOf(Shop, Me, request, _time.GetUtcNow()));
+            actor.Tell(new ReputationCommands.CallCompleted(ShopId, false, paid, new("s")));
+            await Get(engine, "the call is recorded first");
+            _time.Advance(TimeSpan.FromHours(1));
         }
 
-        var own = await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
-        var parent = await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
-        Assert.Equal((Topics.ReputationFor(Shop.PeerId.ToString()), Topics.Reputation), (own.Topic, parent.Topic));
-        var received = Ratings.Read(own.Data, Now, out _)!;
-        Assert.Equal(("r-1", -1.0), (received.Entry.ReceiptId, received.Entry.Value));
-
         var rated = await actor.Ask<PeersRated>(new ReputationCommands.Rate(null, new("s"), null, 0.5), EngineFixture.Timeout);
-        Assert.Equal([Shop.PeerId.ToString()], rated.Peers);
-        Assert.Equal(1, rated.Gossiped);
-        var explicitRating = Ratings.Read((await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout)).Data, Now, out _)!;
-        Assert.Equal(("r-2", 0.5), (explicitRating.Entry.ReceiptId, explicitRating.Entry.Value));
-        Assert.IsType<Refusal>(await actor.Ask<object>(new ReputationCommands.Rate(null, new("another"), null, 0.5), EngineFixture.Timeout));
+        Assert.Equal((ShopId, 1), (rated.Peers.Single(), rated.Gossiped));
+        foreach (var expected in new[] { ("r-1", -1.0), ("r-2", 0.5) })
+        {
+            var gossiped = await NextGossipAsync<GossipCommands.Publish>();
+            var entry = Ratings.Read(gossiped.Data, out _)!.Entry;
+            Assert.Equal((Topics.ReputationFor(ShopId), expected), (gossiped.Topic, (entry.ReceiptId, entry.Value)));
+        }
 
+        Assert.IsType<Refusal>(await actor.Ask<object>(new ReputationCommands.Rate(null, new("another"), null, 0.5), EngineFixture.Timeout));
+        var published = _index.Published.Select(record => record.Id).Order(StringComparer.Ordinal).ToList();
+        Assert.Equal(4, published.Count);
+
+        _index = new InMemoryIndex(_time, Ratings.IndexKind);
         await engine.RestartAsync();
+        Assert.Equal(published, _index.Published.Select(record => record.Id).Order(StringComparer.Ordinal));
         Assert.Equal(
             1,
             (await engine.Get<ActorKeys.Reputation>().Ask<PeersRated>(new ReputationCommands.Rate(null, null, "r-1", -1), EngineFixture.Timeout)).Gossiped
@@ -117,16 +129,97 @@ public sealed class ReputationActorTests
     }
 
     [Fact]
-    public async Task Gossiped_ratings_from_other_peers_affect_reputation()
+    public async Task Public_rating_is_also_a_circle_record_and_a_members_key_is_never_used()
+    {
+        var member = RatingsTests.CreateIdentity(5);
+        var (memberId, circle) = (member.PeerId.ToString(), _directory.AddCircle("team", member.PeerId.ToString()));
+        await using var engine = await StartAsync();
+        foreach (var payee in new[] { member, Shop })
+        {
+            var paid = RatingsTests.Paid(RatingsTests.ReceiptOf(payee, Me, "r", Now));
+            engine.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.CallCompleted(payee.PeerId.ToString(), true, paid));
+        }
+
+        engine.Services.GetRequiredService<ITrust>().PrefetchRatings([memberId]);
+        await Get(engine, memberId);
+        Assert.Equal([(circle.Audience, memberId), (circle.Audience, ShopId)], _circles.Published.Select(r => (r.Audience, GetRatee(r))));
+        Assert.Equal([ShopId, ShopId], _index.Published.Select(GetRatee));
+        Assert.Equal([Ratings.GetPayeeKey(ShopId)], _index.Queries.SelectMany(query => query.Keys));
+
+        static string GetRatee(SignedEnvelope record) => Ratings.ReadVerified(record, Now)!.Ratee;
+    }
+
+    [Fact]
+    public async Task Ratings_of_the_best_candidates_are_fetched_once_in_the_background_and_updated_by_the_local_index()
+    {
+        var available = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _index.Publish(Rated(RatingsTests.CreateIdentity(3), -1));
+        _index.Available = available.Task;
+        await using var engine = await StartAsync();
+        var trust = engine.Services.GetRequiredService<ITrust>();
+        trust.PrefetchRatings([Me.PeerId.ToString(), ShopId, ShopId, "b", "c", "d", "e"]);
+        await Get(engine, "the actor does not wait for the read");
+        Assert.Equal(MinReputationFilter.Unknown, trust.GetReputation(ShopId));
+
+        available.SetResult();
+        await Eventually.TrueAsync(() => trust.GetReputation(ShopId) < MinReputationFilter.Unknown);
+        var friend = RatingsTests.CreateIdentity(4);
+        _directory.Set(friend.PeerId.ToString(), PeerRelation.Trusted);
+        _index.Publish(Rated(friend, 1, "r-10"));
+        _index.Publish(Rated(friend, 1, "r-11"));
+        trust.PrefetchRatings([ShopId]);
+        Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", For: > 0.24 });
+        Assert.Equal([.. ((string[])[ShopId, "b", "c", "d"]).Select(Ratings.GetPayeeKey)], Assert.Single(_index.Queries).Keys);
+    }
+
+    [Fact]
+    public async Task Get_answers_from_the_known_ratings_when_the_index_does_not_respond()
+    {
+        _index.Available = new TaskCompletionSource().Task;
+        await using var engine = await StartAsync();
+        var view = Get(engine, ShopId);
+        await Eventually.TrueAsync(() => !_index.Queries.IsEmpty);
+        Assert.False(view.IsCompleted);
+        _time.Advance(ReputationLimits.FetchTimeout);
+        Assert.Equal(MinReputationFilter.Unknown, (await view).Reputation);
+    }
+
+    [Fact]
+    public async Task Ratings_by_trusted_authors_are_found_although_free_identities_fill_the_payees_key()
     {
         var rater = RatingsTests.CreateIdentity(3);
+        var honest = Rated(rater, -1);
+        _index.Publish(honest);
+        _index.Publish(Ratings.SealAuthorCopy(rater, honest));
+        _time.Advance(TimeSpan.FromMinutes(1));
+        for (var i = 0; i < ReputationLimits.MaxRatingsPerKey; i++)
+        {
+            _index.Publish(Rated(RatingsTests.CreateIdentity((byte)(100 + i)), 1));
+        }
+
+        Assert.DoesNotContain(honest.Id, (await _index.GetAsync(new IndexQuery([Ratings.GetPayeeKey(ShopId)], 1 << 20), default)).Items.Select(r => r.Id));
         await using var engine = await StartAsync();
+        engine
+            .Get<ActorKeys.Reputation>()
+            .Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(rater.PeerId.ToString(), 60, 10)]));
+        Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", For: < 0.251, Against: > 0.249 });
+    }
+
+    [Fact]
+    public async Task Topic_of_a_provider_in_use_is_followed_until_its_budget_is_spent()
+    {
+        var topic = Topics.ReputationFor(ShopId);
+        await using var engine = await StartAsync();
+        Assert.Equal(Topics.ReputationFor(Me.PeerId.ToString()), (await NextGossipAsync<GossipCommands.Subscribe>()).Topic);
         var actor = engine.Get<ActorKeys.Reputation>();
-        actor.Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(rater.PeerId.ToString(), 60, 10)]));
-        actor.Tell(new GossipBatch([new GossipReceived(Topics.Reputation, rater.PeerId.ToString(), [1, 2, 3]), Rated(rater, -1)]));
-        var view = await Get(engine, Shop.PeerId.ToString());
-        Assert.Contains(view.Reasons, r => r is { Kind: "ratings", Against: 0.25 });
-        Assert.True(view.Reputation < MinReputationFilter.Unknown);
+        actor.Tell(new ReputationCommands.CallCompleted(ShopId, true));
+        Assert.Equal(topic, (await NextGossipAsync<GossipCommands.Subscribe>()).Topic);
+
+        actor.Tell(new GossipReceived(topic, "", Rated(RatingsTests.CreateIdentity(3), -1).Bytes.ToArray()));
+        actor.Tell(new GossipReceived(topic, "", new byte[ReputationLimits.MaxTopicBytesPerDay]));
+        actor.Tell(new GossipReceived(topic, "", Rated(RatingsTests.CreateIdentity(4), 1).Bytes.ToArray()));
+        Assert.Equal(topic, (await NextGossipAsync<GossipCommands.Unsubscribe>()).Topic);
+        Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", For: 0, Against: 0.25 });
     }
 
     [Theory]
@@ -135,7 +228,7 @@ public sealed class ReputationActorTests
     public async Task Negative_rating_overrides_successful_calls_on_all_peers_and_survives_a_restart(bool ofPeer)
     {
         var shop = Shop.PeerId.ToString();
-        var published = new List<byte[]>();
+        var published = new List<SignedEnvelope>();
         await using (var payer = await StartAsync())
         {
             for (var call = 1; call <= 4; call++)
@@ -143,7 +236,7 @@ public sealed class ReputationActorTests
                 var receipt = RatingsTests.ReceiptOf(Shop, Me, $"r-{call}", _time.GetUtcNow());
                 payer.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.CallCompleted(shop, true, RatingsTests.Paid(receipt), new("s")));
                 published.Add(await PublishedAsync());
-                _time.Advance(TimeSpan.FromSeconds(61));
+                _time.Advance(ReputationLimits.AutomaticRatingInterval);
             }
 
             var rate = ofPeer ? new ReputationCommands.Rate(shop, null, null, -1) : new ReputationCommands.Rate(null, new("s"), null, -1);
@@ -158,12 +251,13 @@ public sealed class ReputationActorTests
 
         foreach (var order in new[] { published, Enumerable.Reverse(published) })
         {
+            _index = new InMemoryIndex(_time, Ratings.IndexKind);
             await using var listener = await StartAsync(RatingsTests.CreateIdentity(4));
             var actor = listener.Get<ActorKeys.Reputation>();
             actor.Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(Me.PeerId.ToString(), 60, 10)]));
             foreach (var rating in order)
             {
-                actor.Tell(new GossipBatch([new GossipReceived(Topics.Reputation, Me.PeerId.ToString(), rating)]));
+                await actor.Ask<Akka.Done>(new ReputationActor.MergeRatings([rating]), EngineFixture.Timeout);
             }
 
             var elsewhere = await Get(listener, shop);
@@ -173,19 +267,17 @@ public sealed class ReputationActorTests
             Assert.Equivalent(elsewhere, await Get(listener, shop));
         }
 
-        async Task<byte[]> PublishedAsync()
-        {
-            _ = await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
-            return (await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout)).Data;
-        }
+        async Task<SignedEnvelope> PublishedAsync() => SignedEnvelope.OpenAsSigned((await NextGossipAsync<GossipCommands.Publish>()).Data, out _)!;
     }
 
-    private static GossipReceived Rated(PeerIdentity rater, double value) =>
-        new(
-            Topics.Reputation,
-            rater.PeerId.ToString(),
-            Ratings.Seal(rater, RatingsTests.ReceiptOf(Shop, rater, "r-9", Now), value, new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 1)).Bytes.ToArray()
-        );
+    private SignedEnvelope Rated(PeerIdentity rater, double value, string requestId = "r-9") =>
+        Ratings.Seal(rater, RatingsTests.ReceiptOf(Shop, rater, requestId, Now), value, new HybridTime((ulong)_time.GetUtcNow().ToUnixTimeMilliseconds(), 1));
+
+    private async Task<T> NextGossipAsync<T>()
+    {
+        using var timeout = new CancellationTokenSource(EngineFixture.Timeout);
+        return await _gossip.Reader.ReadAllAsync(timeout.Token).OfType<T>().FirstAsync(timeout.Token);
+    }
 
     private static Task<ReputationView> Get(EngineFixture engine, string peerId) =>
         engine.Get<ActorKeys.Reputation>().Ask<ReputationView>(new ReputationCommands.Get(peerId), EngineFixture.Timeout);
@@ -194,23 +286,21 @@ public sealed class ReputationActorTests
         EngineFixture.StartAsync(
             builder =>
                 builder
-                    .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Recorder(_published)))))
+                    .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Recorder(_gossip)))))
                     .WithReputation(),
             services =>
                 services
                     .AddSingleton(identity ?? Me)
                     .AddSingleton(new HybridClock(_time))
                     .AddSingleton<TimeProvider>(_time)
-                    .AddSingleton<IPeerDirectory>(new FakePeerDirectory(others: PeerRelation.Stranger))
+                    .AddSingleton<IPeerDirectory>(_directory)
+                    .AddSingleton<ICircleRecords>(_circles)
+                    .AddSingleton<IIndex>(_index)
                     .AddTrust()
         );
 
     private sealed class Recorder : ReceiveActor
     {
-        public Recorder(Channel<GossipCommands.Publish> published)
-        {
-            Receive<GossipCommands.Publish>(publish => published.Writer.TryWrite(publish));
-            Receive<GossipCommands.Subscribe>(subscribe => Sender.Tell(new GossipSubscribed(subscribe.Topic)));
-        }
+        public Recorder(Channel<object> commands) => ReceiveAny(command => commands.Writer.TryWrite(command));
     }
 }

@@ -26,6 +26,9 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     /// <inheritdoc/>
     public IReadOnlyList<CircleInfo> Circles => _current.Circles;
 
+    /// <inheritdoc/>
+    public IReadOnlyCollection<string> TrustedPeers => _current.Copy.Circles.Trusted;
+
     /// <summary>The current content.</summary>
     public DirectoryCopy Copy => _current.Copy;
 

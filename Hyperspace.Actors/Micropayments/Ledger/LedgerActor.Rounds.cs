@@ -1,9 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -13,7 +11,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
 /// The part of the actor that closes, persists and publishes settlement rounds. A settlement round totals the channel payments with each counterparty over one
-/// period. This part also stores the rounds that other peers publish.
+/// period.
 /// </summary>
 internal sealed partial class LedgerActor
 {
@@ -83,19 +81,14 @@ internal sealed partial class LedgerActor
             _ = _services.CircleRecords?.PublishAsync(part);
         }
 
-        var messages = parts
-            .Where(part => part.Audience.IsPublic)
-            .SelectMany(part =>
-                new[] { Topics.SettlementsFor(RoundState.FormatName(round.StartMs)), Topics.Settlements }.Select(topic => new GossipCommands.Publish(
-                    topic,
-                    part.Bytes.ToArray()
-                ))
-            );
-        PublishAsync(messages)
-            .PipeTo(Self, success: failure => new PublishEnded(round.StartMs, failure), failure: e => new PublishEnded(round.StartMs, e.Message));
+        var records = ReadOwn(parts.Where(part => part.Audience.IsPublic).Select(part => part.Bytes.ToArray())).Select(r => r.Envelope.Bytes.ToArray());
+        var published = new LedgerEvents.RoundPublished(round.StartMs) { Records = [.. records] };
+        var topic = Topics.SettlementsFor(RoundState.FormatName(round.StartMs));
+        PublishAsync(published.Records.Select(record => new GossipCommands.Publish(topic, record)))
+            .PipeTo(Self, success: failure => new PublishEnded(published, failure), failure: e => new PublishEnded(published, e.Message));
     }
 
-    /// <summary>Publishes the messages to the mesh. Returns null on success, or the error message of the first failure.</summary>
+    /// <summary>Gossips the messages to their topic's subscribers. Returns null on success, or the error message of the first failure.</summary>
     private async Task<string?> PublishAsync(IEnumerable<GossipCommands.Publish> messages)
     {
         foreach (var message in messages)
@@ -115,62 +108,18 @@ internal sealed partial class LedgerActor
         {
             // The next tick retries.
             _publishing = false;
-            Log.Warning("Failed to publish the settlements of round {0}; will retry: {1}", RoundState.FormatName(ended.StartMs), ended.Failure);
+            Log.Warning("Failed to publish the settlements of round {0}; will retry: {1}", RoundState.FormatName(ended.Event.StartMs), ended.Failure);
             return;
         }
 
         FaultPoints.Hit("ledger.round-published");
-        PersistEvent(new LedgerEvents.RoundPublished(ended.StartMs), ActorRefs.Nobody, () =>
+        PersistEvent(ended.Event, ActorRefs.Nobody, () =>
         {
             _publishing = false;
+            Distribute(ended.Event.Records);
             Publish();
         });
     }
 
-    private void SubscribeToCircles()
-    {
-        var self = Self;
-        _circleSettlements = _services.CircleRecords?.Subscribe("ledger", [EnvelopeTypes.Settlement], async (records, cancellationToken) =>
-        {
-            var batch = new CircleSettlements([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]);
-            if (await self.Ask<object>(batch, ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
-            {
-                throw new IOException(refusal.Message);
-            }
-        });
-    }
-
-    private void OnCircleSettlements(CircleSettlements batch) =>
-        OnSettlements(
-            batch.Records.Select(r =>
-                SignedEnvelope.OpenStored(r.Bytes, r.Id) is { } record ? SettlementRecords.Read(record, _services.Time.GetUtcNow(), out _) : null
-            )
-        );
-
-    private void OnSettlements(IEnumerable<ReceivedSettlement?> settlements)
-    {
-        // Gossip can fill only half of the queue, so that it cannot crowd out local queries.
-        if (_waiting.Count >= MaxQueuedQueries / 2)
-        {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {_waiting.Count} queries are already queued."));
-            return;
-        }
-
-        var received = settlements.OfType<ReceivedSettlement>().Where(h => h.Author != _services.Identity.PeerId.ToString()).ToList();
-        WhenCaughtUp(
-            ledger =>
-            {
-                ledger.Settlements.Store(received, author => _services.Directory?.IsTrusted(author) == true);
-
-                // Acknowledge only after saving, because the sender treats acknowledged settlements as stored.
-                ledger.SaveAsync().PipeTo(_replyTo, success: () => Akka.Done.Instance, failure: ToStorageRefusal);
-                return null;
-            },
-            Sender
-        );
-    }
-
-    private sealed record CircleSettlements(IReadOnlyList<(string Id, byte[] Bytes)> Records);
-
-    private sealed record PublishEnded(long StartMs, string? Failure);
+    private sealed record PublishEnded(LedgerEvents.RoundPublished Event, string? Failure);
 }

@@ -7,10 +7,12 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Transport;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -21,7 +23,10 @@ internal sealed record LedgerServices(
     HybridClock Clock,
     TimeProvider Time,
     IPeerDirectory? Directory,
-    ICircleRecords? CircleRecords
+    ICircleRecords? CircleRecords,
+    IIndex Index,
+    ISwitch Network,
+    IRpc Rpc
 );
 
 /// <summary>
@@ -46,7 +51,6 @@ internal sealed partial class LedgerActor : JournaledActor
     private RoundState _state = new();
     private LedgerStore? _ledger;
     private ITimer? _timer;
-    private IDisposable? _circleSettlements;
     private IActorRef _replyTo = ActorRefs.Nobody;
     private bool _stepping;
     private bool _closing;
@@ -62,14 +66,13 @@ internal sealed partial class LedgerActor : JournaledActor
         Recover<RecoveryCompleted>(_ =>
         {
             StartTimer();
-            SubscribeToCircles();
+            StartExchange();
         });
 
         Command<LedgerCommands.Start>(_ => { });
         Command<LedgerCommands.GetBalances>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetStatement>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetIncome>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Income, m)));
-        Command<LedgerCommands.GetSettlements>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Settlements, m)));
         Command<LedgerCommands.Audit>(m => WhenCaughtUp(ledger => BeginAudit(ledger, m)));
         Command<LedgerCommands.CloseRound>(m => WhenCaughtUp(ledger => CloseNextRound(ledger, m)));
         Command<ChannelTotalsReceived>(ContinueAudit);
@@ -83,8 +86,7 @@ internal sealed partial class LedgerActor : JournaledActor
         });
         Command<Step>(_ => ProjectNextPage());
         Command<PublishEnded>(OnPublishEnded);
-        Command<GossipBatch>(batch => OnSettlements(batch.Messages.Select(message => SettlementRecords.Topic.GetRecord(message, _services.Time.GetUtcNow()))));
-        Command<CircleSettlements>(OnCircleSettlements);
+        RegisterExchangeHandlers();
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -94,6 +96,7 @@ internal sealed partial class LedgerActor : JournaledActor
     {
         _timer?.Dispose();
         _circleSettlements?.Dispose();
+        _connections?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
         RefuseWaiting(new Refusal(ErrorCodes.Internal, "The ledger stopped before it could respond. Try again."));

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
@@ -18,8 +19,12 @@ internal static class LedgerEvents
     /// <param name="Lines">The net amounts, sorted by counterparty and then by currency.</param>
     public sealed record RoundClosed(long StartMs, long Through, IReadOnlyList<RoundLine> Lines);
 
-    /// <summary>A settlement round was published to the mesh.</summary>
-    public sealed record RoundPublished(long StartMs);
+    /// <summary>A settlement round was published.</summary>
+    public sealed record RoundPublished(long StartMs)
+    {
+        /// <summary>The round's public envelopes. They are stored because signing them again could disclose the lines about a former circle member.</summary>
+        public IReadOnlyList<byte[]> Records { get; init; } = [];
+    }
 }
 
 /// <summary>Serializes the ledger's own events for the payments journal (<c>ledger_journal.proto</c>).</summary>
@@ -29,7 +34,11 @@ internal static class LedgerJournal
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<LedgerEvents.RoundClosed, Journal.RoundClosed>("round-closed:1", ToMessage, ToRecord)
-            .Map<LedgerEvents.RoundPublished, Journal.RoundPublished>("round-published:1", e => new() { StartMs = e.StartMs }, m => new(m.StartMs))
+            .Map<LedgerEvents.RoundPublished, Journal.RoundPublished>(
+                "round-published:1",
+                e => new() { StartMs = e.StartMs, Records = { e.Records.Select(record => ByteString.CopyFrom(record)) } },
+                m => new(m.StartMs) { Records = [.. m.Records.Select(record => record.ToByteArray())] }
+            )
             .Map<RoundSnapshot, Journal.RoundSnapshot>(
                 "rounds-snapshot:1",
                 s =>
@@ -38,6 +47,7 @@ internal static class LedgerJournal
                         LastStartMs = s.State.LastStartMs,
                         Through = s.State.Through,
                         Unpublished = { s.State.Unpublished.Select(ToMessage) },
+                        Recent = { s.State.Recent.Select(record => ByteString.CopyFrom(record)) },
                     },
                 m =>
                     new(
@@ -46,6 +56,7 @@ internal static class LedgerJournal
                             LastStartMs = m.LastStartMs,
                             Through = m.Through,
                             Unpublished = [.. m.Unpublished.Select(ToRecord)],
+                            Recent = [.. m.Recent.Select(record => record.ToByteArray())],
                         }
                     )
             );

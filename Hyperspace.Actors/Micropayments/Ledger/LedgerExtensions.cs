@@ -1,13 +1,18 @@
 using Akka.Actor;
+using Akka.DependencyInjection;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -16,9 +21,8 @@ public static class LedgerExtensions
 {
     /// <summary>
     /// Registers <see cref="ActorKeys.Ledger"/>. Call this method after registering the engine and the payment channels. Requires the
-    /// <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/> and <see cref="TimeProvider"/> services. If the peer uses gossip,
-    /// register <see cref="ActorKeys.Gossip"/> before calling this method. In that case, also register <see cref="SettlementRecords.Topic"/> as the validator
-    /// for <see cref="Topics.Settlements"/>.
+    /// services in <see cref="LedgerServices"/>, and <see cref="ActorKeys.Gossip"/>. Also register <see cref="SettlementRecords.IndexKind"/>, and
+    /// <see cref="SettlementRecords.Topic"/> as the validator for the topic prefix <see cref="Topics.Settlements"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLedger(this AkkaConfigurationBuilder builder) =>
         builder
@@ -27,25 +31,35 @@ public static class LedgerExtensions
                 "ledger",
                 (_, registry, resolver) =>
                 {
-                    var services = new LedgerServices(
-                        resolver.GetService<PeerOptions>(),
-                        resolver.GetService<PeerIdentity>(),
-                        resolver.GetService<HybridClock>(),
-                        resolver.GetService<TimeProvider>(),
-                        resolver.GetService<IPeerDirectory>(),
-                        resolver.GetService<ICircleRecords>()
-                    );
+                    var services = CreateServices(resolver);
                     return _ => ActorProps.Create(() => new LedgerActor(services, registry));
                 },
                 _ => LedgerActor.EntityId
             )
             .WithActors(
-                (system, registry, _) =>
+                (system, registry, resolver) =>
                 {
-                    var ledger = registry.Get<ActorKeys.Ledger>();
+                    var (ledger, services) = (registry.Get<ActorKeys.Ledger>(), CreateServices(resolver));
+                    services.Rpc.Handle(RpcMethods.SettlementPut, new SettlementReceiver(services, ledger).ServeAsync);
                     system.ActorOf(ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
+
+                    // Earlier versions stored all gossiped settlements in this file.
+                    SqliteFile.Delete(Path.Combine(services.Options.DataDirectory, "settlements.db"));
                 }
             );
+
+    private static LedgerServices CreateServices(IDependencyResolver resolver) =>
+        new(
+            resolver.GetService<PeerOptions>(),
+            resolver.GetService<PeerIdentity>(),
+            resolver.GetService<HybridClock>(),
+            resolver.GetService<TimeProvider>(),
+            resolver.GetService<IPeerDirectory>(),
+            resolver.GetService<ICircleRecords>(),
+            resolver.GetService<IIndex>(),
+            resolver.GetService<ISwitch>(),
+            resolver.GetService<IRpc>()
+        );
 
     /// <summary>
     /// An actor that keeps the ledger actor running by sending it a message periodically. The ledger can then close settlement rounds and receive other peers'

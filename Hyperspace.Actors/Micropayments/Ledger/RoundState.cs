@@ -21,6 +21,9 @@ internal sealed record RoundState
     /// <summary>The closed rounds that have not been published yet, oldest first.</summary>
     public ImmutableList<LedgerEvents.RoundClosed> Unpublished { get; init; } = [];
 
+    /// <summary>The latest public envelopes, oldest first. See <see cref="SettlementLimits.MaxRecentRecords"/>.</summary>
+    public ImmutableList<byte[]> Recent { get; init; } = [];
+
     /// <summary>
     /// Returns the start time of the next settlement round. Time is divided into fixed periods, and each period has at most one round. <paramref name="first"/>
     /// is the time of the earliest payment that is not in a round yet. The next round normally uses the period that contains this time. If that period already
@@ -56,7 +59,11 @@ internal sealed record RoundState
         evt switch
         {
             LedgerEvents.RoundClosed e => this with { LastStartMs = e.StartMs, Through = e.Through, Unpublished = Unpublished.Add(e) },
-            LedgerEvents.RoundPublished e => this with { Unpublished = Unpublished.RemoveAll(u => u.StartMs == e.StartMs) },
+            LedgerEvents.RoundPublished e => this with
+            {
+                Unpublished = Unpublished.RemoveAll(u => u.StartMs == e.StartMs),
+                Recent = [.. Recent.Concat(e.Records).TakeLast(SettlementLimits.MaxRecentRecords)],
+            },
             _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for settlement rounds.", nameof(evt)),
         };
 }

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -11,19 +12,16 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>A verified settlement record from the mesh.</summary>
+/// <summary>A verified settlement record.</summary>
 /// <param name="Author">The author's peer ID.</param>
 /// <param name="Time">The signing time, according to the author's clock.</param>
 /// <param name="Content">The parsed settlement.</param>
 /// <param name="Envelope">The signed envelope.</param>
-internal sealed record ReceivedSettlement(string Author, HybridTime Time, Settlement Content, SignedEnvelope Envelope) : ISignedRecord;
+internal sealed record ReceivedSettlement(string Author, HybridTime Time, Settlement Content, SignedEnvelope Envelope);
 
-/// <summary>Signs, validates and parses the settlement records that are published on the mesh. This type does no I/O.</summary>
+/// <summary>Signs, validates and parses settlement records. This type does no I/O.</summary>
 public static class SettlementRecords
 {
-    /// <summary>The name of the replicated set of settlement records. The set's file has the same name.</summary>
-    internal const string SetName = "settlements";
-
     /// <summary>The maximum size of a settlement envelope, in bytes.</summary>
     public const int MaxBytes = 96 * 1024;
 
@@ -37,7 +35,6 @@ public static class SettlementRecords
     public const int MaxParts = 64;
 
     private const int MaxPeerIdLength = 128;
-    private const long MaxStrangerBytes = StrangerLimits.MaxRatingBytes * 8 / 100;
 
     // Rounds reuse their slots, which bounds a circle's records. A prime spreads the rounds over all slots, whatever their period.
     private const int CircleSlots = 67;
@@ -45,16 +42,22 @@ public static class SettlementRecords
     // The maximum age of a round when it is first received.
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
 
-    /// <summary>
-    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement record is valid only on the general settlements topic or on the
-    /// topic for the period (round) that the record covers.
-    /// </summary>
+    /// <summary>The rules for settlements in the index.</summary>
+    internal static IndexKind IndexKind { get; } =
+        new(EnvelopeTypes.Settlement, Place)
+        {
+            MaxAge = MaxAge,
+            MaxRecordBytes = MaxBytes,
+            MaxRecordsPerKey = MaxParts,
+        };
+
+    /// <summary>The validator for topics with the prefix <see cref="Topics.Settlements"/>. A record is valid only on the topic of its round.</summary>
     internal static RecordTopic<ReceivedSettlement> Topic { get; } = new(Validate);
 
     private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedSettlement? received)
     {
         received = Read(data, now, out _);
-        return received is not null && (topic == Topics.Settlements || topic == Topics.SettlementsFor(RoundState.FormatName((long)received.Content.RoundMs)))
+        return received is not null && topic == Topics.SettlementsFor(RoundState.FormatName((long)received.Content.RoundMs))
             ? Validation.Accept
             : Validation.Reject;
     }
@@ -121,19 +124,35 @@ public static class SettlementRecords
         return SignedEnvelope.Open(data, now, out reason) is { } envelope ? Read(envelope, now, out reason) : null;
     }
 
-    /// <summary>Creates the set of settlement records that is replicated between neighbors.</summary>
-    internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
-        new(
-            SetName,
-            Topics.Settlements,
-            MaxAge,
-            IsValid,
-            new GossipRateLimit(PerTrustedAuthor: 2 * MaxParts, PerUntrustedAuthor: MaxParts),
-            MaxStrangerBytes,
-            consumer
+    /// <summary>Returns the index key of an author's settlements. The index peers of this key are the author's ledger peers.</summary>
+    internal static IndexKey GetKey(string author) => IndexKey.For("settlements", author);
+
+    /// <summary>
+    /// Signs the excerpt of one of this peer's records that a counterparty receives, so that its traffic does not depend on the number of other counterparties.
+    /// The excerpt is dated just before the record, which therefore replaces it.
+    /// </summary>
+    internal static SignedEnvelope SealExcerpt(PeerIdentity identity, ReceivedSettlement record, string counterparty) =>
+        SignedEnvelope.Seal(
+            identity.Keys,
+            EnvelopeTypes.Settlement,
+            new Settlement
+            {
+                RoundMs = record.Content.RoundMs,
+                Part = record.Content.Part,
+                Parts = record.Content.Parts,
+                Excerpt = true,
+                Lines = { record.Content.Lines.Where(line => line.Counterparty == counterparty) },
+            }.ToByteArray(),
+            new HybridTime(record.Time.WallMs - 1, 0)
         );
 
-    private static bool IsValid(SignedEnvelope envelope, DateTimeOffset now) => envelope.Bytes.Length <= MaxBytes && Read(envelope, now, out _) is not null;
+    private static IndexPlacement? Place(SignedEnvelope envelope, DateTimeOffset now) =>
+        Read(envelope, now, out _) is { Content: { Excerpt: false } content } received
+            ? new IndexPlacement(GetKey(received.Author), $"{content.RoundMs / 1000 % SettlementLimits.IndexSlots}/{content.Part}")
+            {
+                Priority = content.RoundMs,
+            }
+            : null;
 
     /// <summary>Parses a verified envelope. Returns null and a reason if the settlement is invalid or too old.</summary>
     internal static ReceivedSettlement? Read(SignedEnvelope envelope, DateTimeOffset now, out string reason)

@@ -70,12 +70,18 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// Returns the settlements of this peer and of other peers, for one round or for the latest rounds. The result also shows whether each pair of
     /// counterparties reported matching amounts.
     /// </summary>
-    public LedgerSettlements Read(long? startMs)
+    /// <param name="startMs">The start of the round, or null for the latest rounds.</param>
+    /// <param name="peerId">The peer that each received settlement must be by or about, or null for any peer.</param>
+    public LedgerSettlements Read(long? startMs, string? peerId = null)
     {
         var local = ReadLocal(startMs);
-        var received = ReadReceived(startMs);
+        var received = ReadReceived(startMs, peerId);
         return new LedgerSettlements(local, received, Compare([.. local, .. received]));
     }
+
+    /// <summary>Returns whether a record of an author's round is stored.</summary>
+    public bool Contains(string author, long startMs) =>
+        file.QueryInt64("SELECT count(*) FROM heard WHERE author = $author AND start_ms = $start", ("$author", author), ("$start", startMs)) > 0;
 
     /// <summary>
     /// Checks whether peers that paid each other reported matching amounts in their settlement statements. The result lists each pair of peers once per period
@@ -88,7 +94,12 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         var order = new List<(string Round, string Author, string Counterparty, string Currency)>();
         foreach (var settlement in settlements)
         {
-            rounds.Add((settlement.Round, settlement.PeerId));
+            // A line that is missing from an excerpt is not a disagreement.
+            if (!settlement.IsExcerpt)
+            {
+                rounds.Add((settlement.Round, settlement.PeerId));
+            }
+
             foreach (var line in settlement.Lines)
             {
                 var key = (settlement.Round, settlement.PeerId, line.Counterparty, line.Net.Currency);
@@ -104,7 +115,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         foreach (var key in order)
         {
             var mirror = (key.Round, key.Counterparty, key.Author, key.Currency);
-            if (paired.Contains(mirror) || !rounds.Contains((key.Round, key.Counterparty)))
+            if (paired.Contains(mirror) || !(lines.ContainsKey(mirror) || rounds.Contains((key.Round, key.Counterparty))))
             {
                 continue;
             }
@@ -196,14 +207,16 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         return local;
     }
 
-    private List<SettlementView> ReadReceived(long? startMs)
+    private List<SettlementView> ReadReceived(long? startMs, string? peerId)
     {
         using var command = file.CreateCommand(
             """
-            SELECT author, start_ms, settlement FROM heard WHERE $start < 0 OR start_ms = $start
+            SELECT author, start_ms, settlement FROM heard
+            WHERE ($start < 0 OR start_ms = $start) AND ($peer = '' OR author = $peer OR instr(settlement, CAST($peer AS BLOB)) > 0)
             ORDER BY known DESC, start_ms DESC, author, part LIMIT $limit
             """,
             ("$start", startMs ?? -1),
+            ("$peer", peerId ?? ""),
             ("$limit", MaxReceivedParts)
         );
         using var reader = command.ExecuteReader();
@@ -218,6 +231,9 @@ internal sealed class SettlementTable(LedgerFile file, string self)
                     [.. settlement.Lines.Select(l => ToLineView(l.Counterparty, l.Currency, l.NetMicro, l.PositionMicro))],
                     Published: true
                 )
+                {
+                    IsExcerpt = settlement.Excerpt,
+                }
             );
         }
 

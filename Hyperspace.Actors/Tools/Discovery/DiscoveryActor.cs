@@ -89,6 +89,7 @@ internal sealed class DiscoveryActor : HandlerActor
         if (response.Value is { Tools.Count: > 0 } result)
         {
             _prices.Put(result.Tools.Select(tool => (tool.Id, ToolPrice.From(tool.Definition))));
+            _peer.Trust.PrefetchRatings(result.Tools.Select(tool => tool.PeerId));
         }
 
         return response;

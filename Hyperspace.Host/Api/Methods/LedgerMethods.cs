@@ -83,7 +83,7 @@ internal static class LedgerMethods
                 async (Dto.LedgerSettlements request, CancellationToken ct) =>
                 {
                     var settlements = await actors.AskAsync<ActorKeys.Ledger, LedgerSettlements>(
-                        new LedgerCommands.GetSettlements(request.Round),
+                        new LedgerCommands.GetSettlements(request.Round, request.PeerId is { } peer ? PeerIdParameter.Normalize(peer, "peerId") : null),
                         cancellationToken: ct
                     );
                     return new Dto.Settlements(

@@ -88,14 +88,17 @@ internal static class LedgerCommand
     private static Command Settlements()
     {
         var round = new Option<string?>("--round") { Description = "Only show this settlement round, such as 20261123T075000Z (default: the newest rounds)." };
+        var peer = new Option<string?>("--peer") { Description = "Fetch the settlements of the peer with this ID from the network." };
         return new Command(
             "settlements",
             "Show the net debts that this peer and other peers reported for each settlement round, and whether the reports agree."
         )
         {
             round,
+            peer,
         }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("ledger.settlements", new JsonObject { ["round"] = parsed.GetValue(round) }, ct),
+            (parsed, client, ct) =>
+                client.CallAsync("ledger.settlements", new JsonObject { ["round"] = parsed.GetValue(round), ["peerId"] = parsed.GetValue(peer) }, ct),
             result =>
             {
                 foreach (var settlement in result!["own"]!.AsArray().Concat(result["heard"]!.AsArray()))

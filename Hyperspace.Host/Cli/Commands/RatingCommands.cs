@@ -39,7 +39,7 @@ internal static class RatingCommands
         var command = new Command(
             "rate",
             "Rate a peer's service. Requires one of --peer, --session or --request. "
-                + "A rating with a payment receipt is shared: with the circle if the provider is a member, and otherwise with all peers."
+                + "A rating with a payment receipt is shared: with the circle if the provider is a member, and otherwise publicly."
         )
         {
             value,

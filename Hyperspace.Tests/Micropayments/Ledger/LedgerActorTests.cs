@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
@@ -11,9 +13,13 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Transport;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Indexing;
+using Hyperspace.Tests.Libp2p;
 using Hyperspace.Tests.Micropayments.Channels;
+using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
@@ -25,8 +31,10 @@ public sealed class LedgerActorTests : IAsyncLifetime
     private readonly LoopbackNetwork _network = new();
     private readonly ConcurrentQueue<GossipCommands.Publish> _published = new();
     private readonly FakeTimeProvider _time = new(DateTimeOffset.UtcNow);
+    private readonly InMemoryNetwork _switches = new();
     private volatile bool _meshWorks = true;
     private EngineFixture _engine = null!;
+    private InMemoryIndex _index = null!;
 
     private IActorRef Ledger => _engine.Get<ActorKeys.Ledger>();
 
@@ -44,6 +52,8 @@ public sealed class LedgerActorTests : IAsyncLifetime
                 services.AddSingleton(ChannelPair.Payee);
                 services.AddSingleton<TimeProvider>(_time);
                 services.AddSingleton(new HybridClock(_time));
+                services.AddSingleton<IIndex>(_index = new InMemoryIndex(_time, SettlementRecords.IndexKind));
+                services.AddSingleton<ISwitch>(_switches.Add(ChannelPair.Payee.PeerId));
                 services.AddSingleton<IRpc>(_ => _network.Join(ChannelPair.Payee.PeerId));
             },
             options => options with { MaxCreditMicro = 5_000_000, SettlementPeriod = PeriodAround(DateTimeOffset.UtcNow) }
@@ -100,7 +110,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Round_is_closed_once_per_period_manually_or_by_timer_and_published_on_both_topics()
+    public async Task Round_is_closed_once_per_period_manually_or_by_timer_and_published_to_its_topic_and_the_index()
     {
         Assert.Equal(ErrorCodes.Conflict, (await AskAsync<Refusal>(new LedgerCommands.CloseRound())).Code);
         await TakeAsync(1);
@@ -113,7 +123,8 @@ public sealed class LedgerActorTests : IAsyncLifetime
         await TakeAsync(2);
         Assert.Equal(ErrorCodes.Conflict, (await AskAsync<Refusal>(new LedgerCommands.CloseRound())).Code);
         await UntilAsync(s => s.Local.Count == 1 && s.Local[0].Published);
-        Assert.Equal([Topics.SettlementsFor(first.Round), Topics.Settlements], _published.Select(p => p.Topic));
+        Assert.Equal(Topics.SettlementsFor(first.Round), Assert.Single(_published).Topic);
+        Assert.Equal(_published.Single().Data, Assert.Single(_index.Published).Bytes.ToArray());
 
         // The second payment arrived after this period's round was closed, so it belongs to the next round, which the timer closes.
         _time.Advance(_engine.Options.SettlementPeriod * 2);
@@ -135,7 +146,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         Assert.Single(replies.OfType<SettlementView>());
         Assert.All(replies.OfType<Refusal>(), refusal => Assert.Equal(ErrorCodes.Conflict, refusal.Code));
         await UntilAsync(s => s.Local.Single().Published);
-        Assert.Equal(2, _published.Count);
+        Assert.Single(_published);
         Assert.True((await AskAsync<LedgerAudit>(new LedgerCommands.Audit(null))).Ok);
     }
 
@@ -152,7 +163,75 @@ public sealed class LedgerActorTests : IAsyncLifetime
         Assert.All(_published, p =>
             Assert.Equal(round.Round, RoundState.FormatName((long)SettlementRecords.Read(p.Data, _time.GetUtcNow(), out _)!.Content.RoundMs))
         );
-        Assert.Equal(2, _published.Count);
+        Assert.Single(_published);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Settlement_reaches_an_offline_counterparty_when_it_reconnects(bool restarts)
+    {
+        await TakeAsync(1);
+        await AskAsync<SettlementView>(new LedgerCommands.CloseRound());
+        await Eventually.TrueAsync(() => _network.Calls == 1);
+        var published = Assert.Single(_index.Published).Id;
+        var received = Channel.CreateUnbounded<byte[]>();
+        _network
+            .Join(ChannelPair.Payer.PeerId)
+            .Handle(RpcMethods.SettlementPut, (call, _) =>
+            {
+                received.Writer.TryWrite(call.Payload.ToArray());
+                return new[] { ReadOnlyMemory<byte>.Empty }.ToAsyncEnumerable();
+            });
+        if (restarts)
+        {
+            await _engine.RestartAsync();
+            await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null));
+            Assert.Equal(published, Assert.Single(_index.Published).Id);
+        }
+
+        var payer = _switches.Add(ChannelPair.Payer.PeerId);
+        await payer.DialAsync(payer.ListenAddresses[0].WithPeer(ChannelPair.Payee.PeerId));
+        var settlement = SettlementRecords.Read(await received.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout), _time.GetUtcNow(), out _)!;
+        Assert.Equal((ChannelPair.Payee.PeerId.ToString(), 10), (settlement.Author, settlement.Content.Lines.Single().NetMicro));
+    }
+
+    [Fact]
+    public async Task Delivered_settlement_is_stored_only_if_it_is_by_the_caller_and_about_this_peer()
+    {
+        var (payer, other) = (_network.Join(ChannelPair.Payer.PeerId), RatingsTests.CreateIdentity(9));
+        var round = _time.GetUtcNow().ToUnixTimeSeconds() * 1000;
+        Task PutAsync(ReadOnlyMemory<byte> record) => payer.CallUnaryAsync(ChannelPair.Payee.PeerId, RpcMethods.SettlementPut, record, EngineFixture.Timeout);
+        foreach (var invalid in new[] { Seal(other, ChannelPair.Payee, round).Bytes, Seal(ChannelPair.Payer, other, round).Bytes, new byte[3] })
+        {
+            Assert.Equal(RpcStatus.InvalidArgument, (await Assert.ThrowsAsync<RpcException>(() => PutAsync(invalid))).Status);
+        }
+
+        await PutAsync(Seal(ChannelPair.Payer, ChannelPair.Payee, round).Bytes);
+        Assert.Equal(
+            ChannelPair.Payer.PeerId.ToString(),
+            (await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null))).Received.Single().PeerId
+        );
+    }
+
+    [Fact]
+    public async Task Listing_fetches_missing_settlements_of_counterparties_and_those_of_a_requested_peer()
+    {
+        await TakeAsync(1);
+        var round = RoundState.Parse((await AskAsync<SettlementView>(new LedgerCommands.CloseRound())).Round)!.Value;
+        await Eventually.TrueAsync(() => _network.Calls == 1);
+        var other = RatingsTests.CreateIdentity(9);
+        _index.Publish(Seal(ChannelPair.Payer, ChannelPair.Payee, round));
+        _index.Publish(Seal(other, ChannelPair.Payer, round));
+
+        var settlements = await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null));
+        Assert.Equal((ChannelPair.Payer.PeerId.ToString(), true), (settlements.Received.Single().PeerId, settlements.Pairs.Single().Agree));
+        _time.Advance(TimeSpan.FromMinutes(2));
+        await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null));
+        Assert.Single(_index.Queries);
+
+        settlements = await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null, other.PeerId.ToString()));
+        Assert.Equal(other.PeerId.ToString(), settlements.Received.Single().PeerId);
     }
 
     [Fact]
@@ -180,6 +259,11 @@ public sealed class LedgerActorTests : IAsyncLifetime
         TimeSpan.FromSeconds(
             Enumerable.Range(3600, 3600).First(seconds => now.ToUnixTimeSeconds() % seconds is var at && at > seconds / 4 && at < seconds / 2)
         );
+
+    private SignedEnvelope Seal(PeerIdentity author, PeerIdentity counterparty, long round) =>
+        SettlementRecords
+            .Seal(author, new LedgerEvents.RoundClosed(round, 1, [new RoundLine(counterparty.PeerId.ToString(), "USDC", -10, -10)]), new HybridClock(_time))
+            .Single();
 
     private async Task TakeAsync(int number)
     {

@@ -65,18 +65,18 @@ public class SettlementRecordsTests
         );
 
     [Theory]
-    [InlineData("hyperspace/settlements", Validation.Accept)]
+    [InlineData("hyperspace/settlements", Validation.Reject)]
     [InlineData("hyperspace/settlements/20260102T030000Z", Validation.Accept)]
     [InlineData("hyperspace/settlements/20260102T031000Z", Validation.Reject)]
     [InlineData("hyperspace/settlementsX", Validation.Reject)]
-    public void Settlement_is_accepted_only_on_its_round_topic_and_the_parent_topic(string topic, Validation expected) =>
-        Assert.Equal(expected, Validate(topic, Sealed(_ => { })));
+    public void Settlement_is_accepted_only_on_its_round_topic(string topic, Validation expected) => Assert.Equal(expected, Validate(topic, Sealed(_ => { })));
 
     [Fact]
     public void Invalid_settlement_is_rejected()
     {
-        void Rejected(Action<Settlement> change) => Assert.Equal(Validation.Reject, Validate(Topics.Settlements, Sealed(change)));
-        Assert.Equal(Validation.Accept, Validate(Topics.Settlements, Sealed(_ => { })));
+        var topic = Topics.SettlementsFor(RoundState.FormatName(Round));
+        void Rejected(Action<Settlement> change) => Assert.Null(SettlementRecords.Read(Sealed(change), Now, out _));
+        Assert.Equal(Validation.Accept, Validate(topic, Sealed(_ => { })));
         Rejected(s => s.RoundMs += 1);
         Rejected(s => s.RoundMs += 600_000);
         Rejected(s => s.RoundMs -= 8UL * 24 * 3600 * 1000);
@@ -90,11 +90,11 @@ public class SettlementRecordsTests
         Rejected(s => s.Lines[0].Counterparty = "nobody");
         Rejected(s => s.Lines[0].Currency = "usdc");
         Rejected(s => s.Lines[0].NetMicro = long.MinValue);
-        Assert.Equal(Validation.Reject, Validate(Topics.Settlements, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
-        Assert.Equal(Validation.Reject, Validate(Topics.Settlements, new byte[SettlementRecords.MaxBytes + 1]));
+        Assert.Equal(Validation.Reject, Validate(topic, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
+        Assert.Equal(Validation.Reject, Validate(topic, new byte[SettlementRecords.MaxBytes + 1]));
         var forged = Sealed(_ => { });
         forged[^1] ^= 1;
-        Assert.Equal(Validation.Reject, Validate(Topics.Settlements, forged));
+        Assert.Equal(Validation.Reject, Validate(topic, forged));
     }
 
     [Fact]
@@ -118,6 +118,50 @@ public class SettlementRecordsTests
         Assert.Equal(balances.Balances, ledger.Queries.GetBalances("", "", 10).Balances);
 
         static bool IsTrusted(string author) => author == "friend";
+    }
+
+    [Fact]
+    public void Excerpt_has_only_the_counterpartys_lines_and_never_replaces_the_full_record()
+    {
+        var other = RatingsTests.CreateIdentity(9).PeerId.ToString();
+        var round = new LedgerEvents.RoundClosed(Round, 9, [new RoundLine(B, "USDC", 5, 5), new RoundLine(other, "USDC", 7, 7)]);
+        var full = SettlementRecords.Read(SettlementRecords.Seal(ChannelPair.Payer, round, new HybridClock(Time)).Single(), Now, out _)!;
+        var excerpt = SettlementRecords.Read(SettlementRecords.SealExcerpt(ChannelPair.Payer, full, B), Now, out _)!;
+        Assert.Equal(B, excerpt.Content.Lines.Single().Counterparty);
+        Assert.Null(SettlementRecords.IndexKind.Place(excerpt.Envelope, Now));
+
+        using var journal = new JournalFile();
+        using var ledger = LedgerStore.Open(journal.Options, B, out _);
+        ledger.Settlements.Store([excerpt, full, excerpt], _ => false);
+        Assert.Equal(2, ledger.Settlements.Read(Round, other).Received.Single().Lines.Count);
+        Assert.Empty(ledger.Settlements.Read(Round, RatingsTests.CreateIdentity(10).PeerId.ToString()).Received);
+    }
+
+    [Fact]
+    public void Outbox_retries_only_when_scheduled_and_drops_the_oldest_records()
+    {
+        var outbox = new SettlementOutbox();
+        var records = Enumerable.Range(0, SettlementLimits.MaxPendingPerCounterparty + 1).Select(i => Received(A, Round + (i * 1000), 1)).ToList();
+        var counterparty = records.SelectMany(outbox.Add).ToHashSet().Single();
+        outbox.Schedule(counterparty);
+        Assert.Equal((counterparty, records[1]), outbox.Begin());
+
+        // The counterparty reconnects while the first attempt is still failing.
+        outbox.Schedule(counterparty);
+        Assert.Null(outbox.Begin());
+        outbox.End(counterparty, records[1], shouldRetry: true);
+        Assert.Equal((counterparty, records[1]), outbox.Begin());
+        outbox.End(counterparty, records[1], shouldRetry: true);
+        Assert.Null(outbox.Begin());
+
+        outbox.Schedule(counterparty);
+        foreach (var record in records.Skip(1))
+        {
+            Assert.Equal((counterparty, record), outbox.Begin());
+            outbox.End(counterparty, record, shouldRetry: false);
+        }
+
+        Assert.Null(outbox.Begin());
     }
 
     [Fact]
@@ -153,6 +197,8 @@ public class SettlementRecordsTests
             SettlementTable.Compare([Report("a", "b", 5, 9), Report("b", "c", 1, 1)])
         );
         Assert.Empty(SettlementTable.Compare([Report("a", "b", 5, 9)]));
+        Assert.Empty(SettlementTable.Compare([Report("a", "b", 5, 9), Report("b", "c", 1, 1) with { IsExcerpt = true }]));
+        Assert.True(SettlementTable.Compare([Report("a", "b", 5, 9), Report("b", "a", -5, -9) with { IsExcerpt = true }]).Single().Agree);
     }
 
     [Property]
@@ -185,6 +231,31 @@ public class SettlementRecordsTests
             {
                 (closed, "round-closed:1", "08c0cf2410091a0e0a017012045553444318052 0d804".Replace(" ", "", StringComparison.Ordinal)),
                 (new LedgerEvents.RoundPublished(600_000), "round-published:1", "08c0cf24"),
+                (
+                    new LedgerEvents.RoundPublished(600_000)
+                    {
+                        Records =
+                        [
+                            [7],
+                        ],
+                    },
+                    "round-published:1",
+                    "08c0cf24120107"
+                ),
+                (
+                    new RoundSnapshot(
+                        new RoundState
+                        {
+                            LastStartMs = 0,
+                            Recent =
+                            [
+                                [7],
+                            ],
+                        }
+                    ),
+                    "rounds-snapshot:1",
+                    "220107"
+                ),
                 (
                     new RoundSnapshot(
                         new RoundState
