@@ -1,5 +1,8 @@
 namespace Hyperspace.Libp2p;
 
+/// <summary>Thrown when the remote peer rejects a stream that was used before its protocol was accepted. No handler has received the stream's data.</summary>
+public sealed class StreamRejectedException(string message, Exception? inner = null) : IOException(message, inner);
+
 /// <summary>A bidirectional, half-closable stream to a peer, with a negotiated protocol. Supports one reader and one writer at a time.</summary>
 public interface IPeerStream : IAsyncDisposable
 {
@@ -17,6 +20,19 @@ public interface IPeerStream : IAsyncDisposable
     /// again, because a replaced connection closes only once it is idle.
     /// </summary>
     CancellationToken MoveRequested => CancellationToken.None;
+
+    /// <summary>
+    /// Waits until the remote peer has accepted the protocol of a stream that was opened optimistically. Returns false if the stream's connection closes first,
+    /// or is silent while another connection responds. The data written so far may then have arrived or not. Counts as a read.
+    /// </summary>
+    /// <exception cref="StreamRejectedException">The remote peer rejected the stream.</exception>
+    /// <exception cref="IOException">The remote peer did not respond in time.</exception>
+    ValueTask<bool> WaitForAcceptanceAsync(CancellationToken cancellationToken = default) => ValueTask.FromResult(true);
+
+    /// <summary>Enlarges the receive window within the connection's budget, so that a message can arrive without waiting for window updates.</summary>
+    /// <param name="bytes">The size of the message.</param>
+    /// <param name="isSpeculative">Whether the size is only an upper bound, which gives it a lower priority.</param>
+    void ExpectBytes(int bytes, bool isSpeculative) { }
 
     /// <summary>Reads into the buffer and returns the number of bytes read, or 0 if the remote peer has closed its write side.</summary>
     /// <exception cref="IOException">The stream was reset or the connection was closed.</exception>

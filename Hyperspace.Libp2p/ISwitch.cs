@@ -173,10 +173,13 @@ public interface ISwitch
     /// </summary>
     void Protect(PeerId peer, string tag, bool isProtected) { }
 
-    /// <summary>Returns the measured round-trip time to a peer, or null if none has been measured.</summary>
+    /// <summary>Returns the smoothed round-trip time of a peer's best or last connection, up to 2 s, or null if none has been measured.</summary>
     TimeSpan? GetRoundTripTime(PeerId peer) => null;
 
-    /// <summary>Returns whether a recent dial or probe of a peer timed out, and nothing has arrived from it since. Try other peers first.</summary>
+    /// <summary>
+    /// Returns whether a peer has left a dial, a new stream or a ping unanswered for about four round trips, and nothing has arrived from it since. This is a
+    /// hint to try other peers first. While callers keep asking about a disconnected, unresponsive peer, it is dialed in the background with a backoff.
+    /// </summary>
     bool IsUnresponsive(PeerId peer) => false;
 
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>

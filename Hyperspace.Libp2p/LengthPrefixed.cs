@@ -41,6 +41,7 @@ public static class LengthPrefixed
         }
 
         var length = (int)announced;
+        stream.ExpectBytes(length, isSpeculative: false);
         var message = new byte[Math.Min(length, InitialBufferSize)];
         for (var read = 0; read < length; )
         {

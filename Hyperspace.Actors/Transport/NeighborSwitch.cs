@@ -40,7 +40,7 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
             var peers = connected.Select(peer => (Id: peer, Record: network.Find(peer) is { Protocols.Count: > 0 } record ? record : null)).ToList();
             var neighbors = new ReadOnlySet<PeerId>(
                 peers
-                    .Where(peer => IsAdmitted(peer.Id) && (peer.Record is null ? IsNearby(peer.Id) : RunsHyperspace(peer.Record)))
+                    .Where(peer => IsAdmitted(peer.Id) && (peer.Record is null ? IsProbablyNeighbor(peer.Id) : RunsHyperspace(peer.Record)))
                     .Select(p => p.Id)
                     .ToHashSet()
             );
@@ -110,9 +110,9 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
 
     public void Protect(PeerId peer, string tag, bool isProtected) => network.Protect(peer, tag, isProtected);
 
-    public TimeSpan? GetRoundTripTime(PeerId peer) => ((ISwitch)network).GetRoundTripTime(peer);
+    public TimeSpan? GetRoundTripTime(PeerId peer) => network.GetRoundTripTime(peer);
 
-    public bool IsUnresponsive(PeerId peer) => ((ISwitch)network).IsUnresponsive(peer);
+    public bool IsUnresponsive(PeerId peer) => network.IsUnresponsive(peer);
 
     public PeerRecord? Find(PeerId peer) => network.Find(peer);
 
@@ -124,8 +124,9 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
     // RPC is restricted by method instead, because a stranger must be able to redeem a ticket.
     private bool IsRestricted(string protocol) => members is not null && protocol is not (RpcService.ProtocolId or PingService.Protocol);
 
-    // Before Identify completes, a peer at a public address is probably an IPFS node, and a nearby peer is probably a neighbor.
-    private bool IsNearby(PeerId peer) => network.GetRemoteAddress(peer) is { } address && !PublicAddress.IsPublic(address);
+    // Before Identify completes, a neighbor is recognized by its handshake. Older versions are not, but a nearby peer is probably no IPFS node.
+    private bool IsProbablyNeighbor(PeerId peer) =>
+        network.AcceptsEarlyData(peer) || (network.GetRemoteAddress(peer) is { } address && !PublicAddress.IsPublic(address));
 
     private async Task ServeWhileAdmittedAsync(StreamHandler handler, IPeerStream stream, CancellationToken cancellationToken)
     {

@@ -47,7 +47,14 @@ public static class TransportExtensions
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
                     JoinsPublicNetwork = s.GetRequiredService<PeerOptions>().JoinsNetwork,
                     AgentVersion = s.GetRequiredService<PeerOptions>().AgentVersion,
-                    OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId },
+                    OptimisticProtocols = new HashSet<string>
+                    {
+                        RpcService.ProtocolId,
+                        s.GetRequiredService<PeerOptions>().KadProtocol,
+                        "/meshsub/1.2.0",
+                        "/libp2p/circuit/relay/0.2.0/hop",
+                        "/libp2p/circuit/relay/0.2.0/stop",
+                    },
                     NeighborProtocol = RpcService.ProtocolId,
                     TimeProvider = s.GetRequiredService<TimeProvider>(),
                     LoggerFactory = s.GetRequiredService<ILoggerFactory>(),

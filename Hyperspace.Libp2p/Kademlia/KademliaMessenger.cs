@@ -42,9 +42,15 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
             {
                 // The remote peer may have closed the idle stream, so a failure here is retried on a new stream.
                 var reply = _pool.Take(peer) is { } idle ? await TryExchangeAsync(idle, bytes, timer.Token).ConfigureAwait(false) : null;
-                reply ??= await ExchangeAsync(await @switch.OpenStreamAsync(peer, [options.ProtocolId], timer.Token).ConfigureAwait(false), bytes, timer.Token)
-                    .ConfigureAwait(false);
-                return new KademliaRequestResult(reply, false);
+
+                // Requests are idempotent, so a request on a connection that turns out to be dead is repeated once.
+                for (var attempt = 0; reply is null && attempt < 2; attempt++)
+                {
+                    var stream = await @switch.OpenStreamAsync(peer, [options.ProtocolId], timer.Token).ConfigureAwait(false);
+                    reply = await ExchangeAsync(stream, bytes, timer.Token).ConfigureAwait(false);
+                }
+
+                return new KademliaRequestResult(reply, reply is null);
             }
             finally
             {
@@ -75,11 +81,18 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
         }
     }
 
-    private async Task<Message> ExchangeAsync(IPeerStream stream, byte[] bytes, CancellationToken cancellationToken)
+    /// <summary>Returns the response, or null if the connection failed before the remote peer accepted the stream.</summary>
+    private async Task<Message?> ExchangeAsync(IPeerStream stream, byte[] bytes, CancellationToken cancellationToken)
     {
         try
         {
             await stream.WriteAsync(bytes, cancellationToken).ConfigureAwait(false);
+            if (!await stream.WaitForAcceptanceAsync(cancellationToken).ConfigureAwait(false))
+            {
+                stream.Reset();
+                return null;
+            }
+
             var reply = await stream.ReadMessageAsync(options.MaxMessageBytes, cancellationToken).ConfigureAwait(false)
                 ?? throw new EndOfStreamException("The peer closed the stream without sending a response.");
             var message = Message.Parser.ParseFrom(reply);

@@ -13,6 +13,7 @@ internal sealed class KademliaNode : IAsyncDisposable
 {
     private const int MaxPings = 4;
     private const int MaxStale = 32;
+    private static readonly TimeSpan ResponsivenessPollInterval = TimeSpan.FromMilliseconds(250);
     private readonly Lock _gate = new();
     private readonly ISwitch _switch;
     private readonly KademliaOptions _options;
@@ -160,7 +161,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         {
             if (
                 WithLock(s => s.Offenses.IsBanned(peer, _time.GetUtcNow()))
-                || await RequestAsync(peer, request, cancellationToken).ConfigureAwait(false) is not { } reply
+                || await RequestWhileResponsiveAsync(peer, request, cancellationToken).ConfigureAwait(false) is not { } reply
             )
             {
                 return null;
@@ -182,6 +183,10 @@ internal sealed class KademliaNode : IAsyncDisposable
             return new LookupReply(peer, reply, [.. closer.Select(p => p.Peer)]);
         }
     }
+
+    /// <summary>Returns how long a lookup continues after a peer's useful response: at least the three round trips of a request to a new peer.</summary>
+    public TimeSpan GetGracePeriod(PeerId responder) =>
+        _switch.GetRoundTripTime(responder) * 3 is { } needed && needed > _options.ResultGracePeriod ? needed : _options.ResultGracePeriod;
 
     /// <summary>Finds the responsive peers closest to a key.</summary>
     public async Task<IReadOnlyList<PeerId>> GetClosestPeersAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken)
@@ -259,6 +264,24 @@ internal sealed class KademliaNode : IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _messenger.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Sends a request, but does not wait for a peer that the switch reports as unresponsive. The request then ends with its lookup.</summary>
+    private async Task<Message?> RequestWhileResponsiveAsync(PeerId peer, Message message, CancellationToken cancellationToken)
+    {
+        Task<Message?>? request = null;
+        while (!_switch.IsUnresponsive(peer))
+        {
+            request ??= RequestAsync(peer, message, cancellationToken);
+            await ((Task)request).WaitAsync(ResponsivenessPollInterval, _time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (request.IsCompleted)
+            {
+                return await request.ConfigureAwait(false);
+            }
+        }
+
+        // A connected peer may only be busy, so it stays in the routing table.
+        return RecordResult(peer, new KademliaRequestResult(null, IsUnresponsive: !IsConnected(peer)));
     }
 
     private Message? RecordResult(PeerId peer, KademliaRequestResult result)

@@ -238,7 +238,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
             }
             else if (reply.Closer.Contains(peer))
             {
-                lookup.StopAfter(_options.ResultGracePeriod);
+                lookup.StopAfter(_node.GetGracePeriod(reply.Peer));
             }
         }
     }

@@ -68,7 +68,7 @@ internal sealed class ValueSearch
                 lookup.Stop();
             }
 
-            lookup.StopAfter(_options.ResultGracePeriod);
+            lookup.StopAfter(_node.GetGracePeriod(reply.Peer));
         }
     }
 

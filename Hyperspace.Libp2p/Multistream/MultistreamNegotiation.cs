@@ -51,6 +51,9 @@ internal sealed class MultistreamDialer(IReadOnlyList<string> protocols) : Multi
     private bool _headerSeen;
     private int _proposed;
 
+    /// <summary>Whether the remote peer has rejected every protocol.</summary>
+    public bool IsRejected => _proposed == protocols.Count;
+
     public override ReadOnlyMemory<byte> Start() => Encode(Header, protocols[0]);
 
     protected override NegotiationStep Receive(string token)

@@ -11,7 +11,11 @@ namespace Hyperspace.Libp2p.Noise;
 /// <param name="Send">The cipher for outbound frames.</param>
 /// <param name="Receive">The cipher for inbound frames.</param>
 /// <param name="Muxer">The stream muxer selected by early negotiation, or null if it must be negotiated separately.</param>
-internal sealed record NoiseSession(PeerId RemotePeer, CipherState Send, CipherState Receive, string? Muxer);
+internal sealed record NoiseSession(PeerId RemotePeer, CipherState Send, CipherState Receive, string? Muxer)
+{
+    /// <summary>Whether the remote peer accepts stream data that arrives together with the protocol proposal.</summary>
+    public bool AcceptsEarlyData { get; init; }
+}
 
 /// <summary>
 /// The libp2p Noise handshake (libp2p/specs noise), implemented as a state machine that processes one complete message at a time. It uses the Noise XX pattern.
@@ -31,6 +35,7 @@ internal sealed class NoiseHandshake : IDisposable
     private readonly byte[] _payload;
     private PeerId? _remote;
     private string? _muxer;
+    private bool _acceptsEarlyData;
 
     /// <param name="initiator">True on the dialing side.</param>
     /// <param name="identity">This peer's identity key pair.</param>
@@ -49,7 +54,7 @@ internal sealed class NoiseHandshake : IDisposable
         };
         if (muxers.Count > 0)
         {
-            payload.Extensions = new NoiseExtensions { StreamMuxers = { muxers } };
+            payload.Extensions = new NoiseExtensions { StreamMuxers = { muxers }, EarlyData = true };
         }
 
         _payload = payload.ToByteArray();
@@ -88,7 +93,7 @@ internal sealed class NoiseHandshake : IDisposable
     public NoiseSession Finish()
     {
         var (send, receive) = _noise.Split();
-        return new NoiseSession(_remote!, send, receive, _muxer);
+        return new NoiseSession(_remote!, send, receive, _muxer) { AcceptsEarlyData = _acceptsEarlyData };
     }
 
     public void Dispose() => _noise.Dispose();
@@ -113,6 +118,7 @@ internal sealed class NoiseHandshake : IDisposable
             throw new NoiseException($"Peer id mismatch: expected {_expected}, but the remote peer is {_remote}.") { ActualPeer = _remote };
         }
 
+        _acceptsEarlyData = payload.Extensions?.EarlyData == true;
         var remoteMuxers = payload.Extensions?.StreamMuxers ?? [];
         _muxer = _initiator ? _muxers.FirstOrDefault(remoteMuxers.Contains) : remoteMuxers.FirstOrDefault(_muxers.Contains);
     }

@@ -25,7 +25,15 @@ internal sealed class PlaintextChannel(Stream transport) : IByteChannel
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken) => Transport.WriteAsync(data, cancellationToken);
 
-    /// <summary>Runs a Noise handshake using length-prefixed messages.</summary>
+    /// <summary>Sends a length-prefixed handshake message in one write with the bytes that precede it.</summary>
+    public ValueTask WriteHandshakeMessageAsync(ReadOnlySpan<byte> preceding, byte[] message, CancellationToken cancellationToken)
+    {
+        byte[] bytes = [.. preceding, 0, 0, .. message];
+        BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(preceding.Length), (ushort)message.Length);
+        return WriteAsync(bytes, cancellationToken);
+    }
+
+    /// <summary>Runs the rest of a Noise handshake using length-prefixed messages.</summary>
     /// <exception cref="IOException">The handshake failed, or the remote peer closed the connection.</exception>
     public async Task<NoiseSession> HandshakeAsync(NoiseHandshake handshake, CancellationToken cancellationToken)
     {
@@ -33,10 +41,7 @@ internal sealed class PlaintextChannel(Stream transport) : IByteChannel
         {
             if (handshake.NextMessage() is { } message)
             {
-                var frame = new byte[message.Length + 2];
-                BinaryPrimitives.WriteUInt16BigEndian(frame, (ushort)message.Length);
-                message.CopyTo(frame, 2);
-                await WriteAsync(frame, cancellationToken).ConfigureAwait(false);
+                await WriteHandshakeMessageAsync(default, message, cancellationToken).ConfigureAwait(false);
                 continue;
             }
 

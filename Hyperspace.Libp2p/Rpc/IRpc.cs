@@ -60,7 +60,7 @@ public sealed class RpcException(RpcStatus status, string message, Exception? in
     /// <summary>The status code of the failure.</summary>
     public RpcStatus Status { get; } = status;
 
-    /// <summary>Whether the call failed before any part of the request was sent, so the remote peer cannot have executed it.</summary>
+    /// <summary>Whether the request was never sent or its stream was rejected, so the remote peer cannot have executed it.</summary>
     public bool IsUnsent { get; init; }
 }
 

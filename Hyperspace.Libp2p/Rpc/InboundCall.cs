@@ -10,6 +10,7 @@ internal sealed class InboundCall(
     IPeerStream stream,
     ISwitch @switch,
     MovingCalls moves,
+    ReceivedCalls received,
     RpcOptions options,
     TraceBudget traces,
     TimeProvider time,
@@ -60,6 +61,12 @@ internal sealed class InboundCall(
             if (request.Resume != 0)
             {
                 await moves.ResumeAsync(stream, request.Resume).ConfigureAwait(false);
+                return;
+            }
+
+            if (request.CallId != 0 && !received.TryAdd(stream.RemotePeer, request.CallId, TimeSpan.FromMilliseconds(request.RepeatedAfterMs)))
+            {
+                await stream.WriteLastAsync(RpcFrames.EncodeDuplicate(), cancellationToken).ConfigureAwait(false);
                 return;
             }
 

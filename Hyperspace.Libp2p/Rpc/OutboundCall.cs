@@ -4,7 +4,10 @@ using Hyperspace.Libp2p.Rpc.Wire;
 
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>An outbound RPC. Opens the stream, sends the request, and can read response frames while the request is still being sent.</summary>
+/// <summary>
+/// An outbound RPC. Opens the stream, sends the request, and can read response frames while the request is still being sent. If the connection fails before the
+/// callee has accepted the stream, the request is repeated once on another connection. The callee serves only the copy that arrives first.
+/// </summary>
 internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProvider time, PeerId peer, string method) : IAsyncDisposable
 {
     private const string Ok = RpcMeasurement.Ok;
@@ -19,6 +22,10 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private CancellationToken _stopping;
     private CancellationToken _callerToken;
     private bool _ended;
+
+    // The copy of a repeated request whose response is not being read.
+    private (IPeerStream Stream, Task Sending)? _otherCopy;
+    private bool _hasSwitchedCopy;
 
     /// <summary>Opens the stream and starts sending the request.</summary>
     /// <exception cref="RpcException">The call could not be started.</exception>
@@ -63,27 +70,47 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         _activity = Activity.Current is null ? null : Libp2pTelemetry.Activities.StartActivity(method, ActivityKind.Client);
         _activity?.SetTag("rpc.system.name", Libp2pTelemetry.RpcSystem).SetTag("rpc.method", method).SetTag("hyperspace.peer.id", peer.ToString());
         _timer = new TimedCancellation(deadline, time, stopping, cancellationToken);
+        var (callId, isSent) = ((ulong)Random.Shared.NextInt64(1, long.MaxValue), false);
         try
         {
-            _stream = await (
-                options.BulkMethods.Contains(method)
-                    ? @switch.OpenStreamAsync(peer, [RpcService.ProtocolId], _timer.Token)
-                    : @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, payload.Length + method.Length, _timer.Token)
-            ).ConfigureAwait(false);
+            var stream = await OpenAsync(payload.Length).ConfigureAwait(false);
+            Send(stream, RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current, callId));
+            (isSent, var sentAt) = (true, time.GetTimestamp());
+            if (await stream.WaitForAcceptanceAsync(_timer.Token).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            // The connection has failed without a response. The first copy stays open, because it may have arrived.
+            (_otherCopy, _stream) = ((stream, _sending), null);
+            stream = await OpenAsync(payload.Length).ConfigureAwait(false);
+            var remaining = TimeSpan.FromTicks(Math.Max(1, (deadline - time.GetElapsedTime(_startedAt)).Ticks));
+            var repeatedAfterMs = (uint)time.GetElapsedTime(sentAt).TotalMilliseconds + 1;
+            Send(stream, RpcFrames.EncodeRequest(method, payload, remaining, TraceContext.Current, callId, repeatedAfterMs));
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
             var failure = TranslateException(e);
             var explain = stopping.IsCancellationRequested ? null : options.ExplainOpenFailure;
+            var isUnsent = !isSent || (e is StreamRejectedException && _otherCopy is null);
             throw failure is RpcException failed
-                ? new RpcException(failed.Status, explain?.Invoke(peer, failed.Message) ?? failed.Message, e) { IsUnsent = true }
+                ? new RpcException(failed.Status, explain?.Invoke(peer, failed.Message) ?? failed.Message, e) { IsUnsent = isUnsent }
                 : failure;
         }
+    }
 
-        var request = RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current);
+    private Task<IPeerStream> OpenAsync(int payloadBytes) =>
+        options.BulkMethods.Contains(method)
+            ? @switch.OpenStreamAsync(peer, [RpcService.ProtocolId], _timer!.Token)
+            : @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, payloadBytes + method.Length, _timer!.Token);
+
+    private void Send(IPeerStream stream, byte[] request)
+    {
+        _stream = stream;
+        stream.ExpectBytes(options.MaxFrameBytes + RpcFrames.Overhead, isSpeculative: true);
 
         // Not awaited, because the callee may reject the request before reading all of it and then stop opening its window.
-        _sending = _stream.WriteAsync(request, _timer.Token).AsTask();
+        _sending = stream.WriteAsync(request, _timer!.Token).AsTask();
     }
 
     /// <summary>Reads the next response frame, or returns null when the call is complete.</summary>
@@ -113,6 +140,12 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                     case Response.FrameOneofCase.Move:
                         await ResumeAsync(response.Move).ConfigureAwait(false);
                         break;
+                    case Response.FrameOneofCase.Duplicate when _otherCopy is { } first && !_hasSwitchedCopy:
+                        (_otherCopy, _hasSwitchedCopy) = ((_stream!, _sending), true);
+                        (_stream, _sending) = first;
+                        break;
+                    case Response.FrameOneofCase.Duplicate:
+                        throw new RpcException(RpcStatus.Unavailable, $"The peer rejected the call to '{method}' as a duplicate. The outcome is unknown.");
                     case Response.FrameOneofCase.None:
                         break;
                 }
@@ -146,8 +179,8 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         // Close the old stream first, because its circuit may have to close before a new one can open.
         _stream = null;
         await old.DisposeAsync().ConfigureAwait(false);
-        _stream = await @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, (int)move.NextFrameBytes, _timer!.Token).ConfigureAwait(false);
-        _sending = _stream.WriteAsync(RpcFrames.EncodeResume(method, move.Token), _timer.Token).AsTask();
+        var stream = await @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, (int)move.NextFrameBytes, _timer!.Token).ConfigureAwait(false);
+        Send(stream, RpcFrames.EncodeResume(method, move.Token));
     }
 
     /// <summary>Closes the stream if the call is complete. Otherwise resets the stream, which cancels the call on the remote peer.</summary>
@@ -163,6 +196,14 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             }
 
             await stream.DisposeAsync().ConfigureAwait(false);
+        }
+
+        if (_otherCopy is var (other, sending))
+        {
+            other.Reset();
+            await _timer!.CancelAsync().ConfigureAwait(false);
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await other.DisposeAsync().ConfigureAwait(false);
         }
 
         _timer?.Dispose();

@@ -17,7 +17,14 @@ internal static class RpcFrames
     private const int MaxErrorLength = 256;
     private const int MaxTraceLength = 128;
 
-    public static byte[] EncodeRequest(string method, ReadOnlyMemory<byte> payload, TimeSpan deadline, string? traceparent) =>
+    public static byte[] EncodeRequest(
+        string method,
+        ReadOnlyMemory<byte> payload,
+        TimeSpan deadline,
+        string? traceparent,
+        ulong callId = 0,
+        uint repeatedAfterMs = 0
+    ) =>
         new Request
         {
             Version = Version,
@@ -25,6 +32,8 @@ internal static class RpcFrames
             Payload = UnsafeByteOperations.UnsafeWrap(payload),
             DeadlineMs = (ulong)Math.Ceiling(deadline.TotalMilliseconds),
             Traceparent = traceparent is { Length: <= MaxTraceLength } ? traceparent : "",
+            CallId = callId,
+            RepeatedAfterMs = repeatedAfterMs,
         }.ToLengthPrefixed();
 
     public static byte[] EncodeResume(string method, ulong token) =>
@@ -48,6 +57,8 @@ internal static class RpcFrames
         {
             Error = new Error { Status = (uint)status, Message = message.Length <= MaxErrorLength ? message : message[..MaxErrorLength] },
         }.ToLengthPrefixed();
+
+    public static byte[] EncodeDuplicate() => new Response { Duplicate = new Duplicate() }.ToLengthPrefixed();
 
     public static byte[] EncodeEnd() => new Response { End = new End() }.ToLengthPrefixed();
 

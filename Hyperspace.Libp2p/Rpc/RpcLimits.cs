@@ -33,6 +33,12 @@ public static class RpcLimits
     /// <summary>The time that a callee waits for the caller to resume a call that has left a limited circuit.</summary>
     public static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>The maximum number of call ids that a callee remembers in order to serve a repeated request only once.</summary>
+    public const int MaxRememberedCalls = 16_384;
+
+    /// <summary>The time for which a callee remembers a call id.</summary>
+    public static readonly TimeSpan CallIdRetention = TimeSpan.FromMinutes(2);
+
     /// <summary>The maximum number of new circuits that a callee requests for one response frame.</summary>
     public const int MaxMovesPerFrame = 8;
 

@@ -24,6 +24,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly TraceBudget _traces;
     private readonly MovingCalls _moves = new();
+    private readonly ReceivedCalls _received;
     private readonly ConcurrentDictionary<string, RpcHandler> _handlers = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
@@ -40,6 +41,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
         _time = time ?? TimeProvider.System;
         _logger = logger ?? NullLogger<RpcService>.Instance;
         _traces = new TraceBudget(_time);
+        _received = new ReceivedCalls(RpcLimits.MaxRememberedCalls, _time);
 
         // The switch resets excess streams without a status. Set its limit higher so that the first calls over the RPC limit still receive one.
         _switch.Handle(ProtocolId, ServeAsync, _options.MaxCallsPerPeer + 32, runOnLimited: true);
@@ -128,7 +130,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
 
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        var call = new InboundCall(stream, _switch, _moves, _options, _traces, _time, _logger);
+        var call = new InboundCall(stream, _switch, _moves, _received, _options, _traces, _time, _logger);
         var refusal = Admit(stream.RemotePeer);
         if (refusal is not null)
         {

@@ -48,9 +48,25 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
         SecureChannel? secure = null;
         try
         {
-            await SelectAsync(plaintext, inbound, NoiseHandshake.Protocol, cancellationToken).ConfigureAwait(false);
+            if (inbound)
+            {
+                await SelectAsync(plaintext, inbound, NoiseHandshake.Protocol, cancellationToken).ConfigureAwait(false);
+            }
+
             using var handshake = new NoiseHandshake(!inbound, options.KeyPair, options.EarlyMuxer ? Muxers : [], expected);
+            var startedAt = options.TimeProvider.GetTimestamp();
+            if (!inbound)
+            {
+                // Noise is the only proposal, so waiting for its acceptance would only cost a round trip.
+                var proposal = new MultistreamDialer([NoiseHandshake.Protocol]);
+                await plaintext.WriteHandshakeMessageAsync(proposal.Start().Span, handshake.NextMessage()!, cancellationToken).ConfigureAwait(false);
+                await plaintext
+                    .NegotiateAsync(proposal, options.NegotiationTimeout, options.TimeProvider, cancellationToken, isStarted: true)
+                    .ConfigureAwait(false);
+            }
+
             var session = await plaintext.HandshakeAsync(handshake, cancellationToken).ConfigureAwait(false);
+            var roundTrip = options.TimeProvider.GetElapsedTime(startedAt);
             secure = new SecureChannel(plaintext, session);
             if (session.RemotePeer == options.KeyPair.PeerId)
             {
@@ -65,6 +81,8 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
             return new UpgradedConnection(raw.Stream, secure, session.RemotePeer, raw.RemoteAddress, inbound, session.Muxer is not null, raw.Allowance)
             {
                 Endpoints = raw.Endpoints,
+                HandshakeRoundTrip = roundTrip,
+                AcceptsEarlyData = session.AcceptsEarlyData,
             };
         }
         catch

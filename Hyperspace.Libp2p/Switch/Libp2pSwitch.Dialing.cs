@@ -65,6 +65,7 @@ public sealed partial class Libp2pSwitch
             throw new IOException($"Peer {peer} is reachable only through a relay.");
         }
 
+        _responsiveness.OnDialStarted(peer, addresses.All(PublicAddress.IsLoopback), addresses.Any(a => a.IsRelayed));
         try
         {
             return AddDialedConnection(await _dialer.DialAnyAsync(peer, addresses).ConfigureAwait(false));
@@ -77,8 +78,17 @@ public sealed partial class Libp2pSwitch
                 return inbound;
             }
 
+            if (addresses.Any(a => _dialer.Failures.Find(a)?.Kind == DialFailureKind.TimedOut))
+            {
+                _responsiveness.OnTimedOut(peer);
+            }
+
             _peerLog.OnUnreachable(_store.Find(peer) ?? new PeerRecord(peer, [], [], null), e.Message);
             throw;
+        }
+        finally
+        {
+            _responsiveness.OnDialEnded(peer);
         }
     }
 

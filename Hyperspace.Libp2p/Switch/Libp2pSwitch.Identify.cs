@@ -32,6 +32,7 @@ public sealed partial class Libp2pSwitch
 
     private void OnIdentifyReceived(PeerConnection connection, IdentifyMessage message)
     {
+        connection.RemoteProtocols = message.Protocols;
         connection.Clock = ReadRemoteClock(message) ?? connection.Clock;
         RecordObservedAddress(connection, message.ObservedAddress);
         if (message.ListenAddresses.Any(PublicAddress.IsPublic))

@@ -5,13 +5,35 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Probes connections that may be dead, closes the dead connections, and redials the peer.</content>
 public sealed partial class Libp2pSwitch
 {
-    /// <summary>
-    /// How long to wait before suspecting that a connection is dead. If a stream does not open within this time, a ping is sent on its connection. If a ping is
-    /// not answered within this time, another connection is tried.
-    /// </summary>
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
-
     private readonly HashSet<PeerId> _suspectedPeers = [];
+    private readonly PeerResponsiveness _responsiveness;
+
+    /// <inheritdoc/>
+    public TimeSpan? GetRoundTripTime(PeerId peer) => _connections.SelectBest(peer, allowLimited: true)?.RoundTrip ?? _responsiveness.GetRoundTrip(peer);
+
+    /// <inheritdoc/>
+    public bool IsUnresponsive(PeerId peer)
+    {
+        if (_connections.GetConnections(peer) is { Count: > 0 } connections)
+        {
+            return connections.All(c => c.IsUnresponsive);
+        }
+
+        if (_responsiveness.TryStartProbe(peer))
+        {
+            // The probes have their own backoff.
+            _dialer.Backoff.RecordSuccess(peer);
+            _tasks.Run(() => RedialAsync(peer));
+        }
+
+        return _responsiveness.IsUnresponsive(peer);
+    }
+
+    /// <summary>
+    /// Returns whether a connected peer announced in the handshake that it accepts optimistic streams. Only this library does, which is known a round trip
+    /// before Identify completes.
+    /// </summary>
+    public bool AcceptsEarlyData(PeerId peer) => _connections.SelectBest(peer, allowLimited: true)?.AcceptsEarlyData == true;
 
     /// <summary>Starts checking whether the connections to a peer are still alive. For a healthy connection, the check takes only one ping.</summary>
     private void StartLivenessCheck(PeerId peer)
@@ -95,7 +117,7 @@ public sealed partial class Libp2pSwitch
         StartLivenessCheck(connection.RemotePeer);
         try
         {
-            await connection.ProbeAsync().WaitAsync(ProbeTimeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            await connection.ProbeAsync().WaitAsync(connection.ProbeDelay, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
             return connection.IsUsable;
         }
         catch (TimeoutException)
@@ -113,25 +135,39 @@ public sealed partial class Libp2pSwitch
     )
     {
         var opening = connection.OpenAsync(protocols, cancellationToken);
-        var timeout = ProbeTimeout;
-        while (true)
+        if (await WaitForResponseAsync(connection, opening, runOnLimited).ConfigureAwait(false))
         {
-            await ((Task)opening).WaitAsync(timeout, _options.TimeProvider, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (opening.IsCompleted)
+            return await opening.ConfigureAwait(false);
+        }
+
+        _ = AbandonAsync(opening);
+        return null;
+    }
+
+    /// <summary>
+    /// Waits for a task that needs a response on a connection, and probes the peer's connections if the response is late. Returns false if only another
+    /// connection responds.
+    /// </summary>
+    private async ValueTask<bool> WaitForResponseAsync(PeerConnection connection, Task response, bool runOnLimited)
+    {
+        var (time, interval) = (_options.TimeProvider, DeadConnectionDetector<PeerConnection>.CheckInterval);
+        var startedAt = time.GetTimestamp();
+        for (var timeout = connection.ProbeDelay; ; timeout = interval)
+        {
+            await response.WaitAsync(timeout, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (response.IsCompleted)
             {
-                return await opening.ConfigureAwait(false);
+                return true;
             }
 
             StartLivenessCheck(connection.RemotePeer);
-            timeout = DeadConnectionDetector<PeerConnection>.CheckInterval;
             if (
                 _connections.SelectBest(connection.RemotePeer, runOnLimited) is { } other
-                && _options.TimeProvider.GetElapsedTime(connection.LastReceivedAt, other.LastReceivedAt)
-                    > 2 * DeadConnectionDetector<PeerConnection>.CheckInterval
+                && other.LastReceivedAt > startedAt
+                && time.GetElapsedTime(connection.LastReceivedAt, other.LastReceivedAt) > 2 * interval
             )
             {
-                _ = AbandonAsync(opening);
-                return null;
+                return false;
             }
         }
     }

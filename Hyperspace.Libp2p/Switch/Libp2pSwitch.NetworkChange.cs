@@ -24,6 +24,7 @@ public sealed partial class Libp2pSwitch
     {
         _dns = null;
         _dialer.Backoff.Clear();
+        _responsiveness.ForgetTimeouts();
         CheckAllConnections();
         NotifyAddressesChanged();
         NetworkChanged?.Invoke();
@@ -31,7 +32,13 @@ public sealed partial class Libp2pSwitch
 
     private void CheckAllConnections()
     {
-        foreach (var peer in _connections.All.Select(c => c.RemotePeer).Distinct())
+        var connections = _connections.All;
+        foreach (var connection in connections)
+        {
+            connection.MarkSuspect();
+        }
+
+        foreach (var peer in connections.Select(c => c.RemotePeer).Distinct())
         {
             StartLivenessCheck(peer);
         }

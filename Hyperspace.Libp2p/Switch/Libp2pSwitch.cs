@@ -60,6 +60,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         );
         _handlers = new ProtocolHandlers(options.NegotiationTimeout, options.TimeProvider, _logger);
         _upgrader = new ConnectionUpgrader(options);
+        _responsiveness = new PeerResponsiveness(SwitchLimits.MaxMeasuredPeers, options.TimeProvider);
         _dialer = new Dialer(options, FindDialTransport, _upgrader, IsBehindRelay, IsListeningAt, _stopped);
         _inboundLimiter = new InboundConnectionLimiter(
             new InboundLimits(options.InboundUpgradesPerSecond, options.MaxInboundUpgrades),
@@ -256,7 +257,15 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             throw new IOException($"The connection with {upgraded.RemotePeer} was rejected because that peer is blocked.");
         }
 
-        var connection = new PeerConnection(upgraded, MuxerOptions, _options, _logger, OnInboundStream, c => StartLivenessCheck(c.RemotePeer));
+        var connection = new PeerConnection(
+            upgraded,
+            MuxerOptions,
+            _options,
+            _logger,
+            OnInboundStream,
+            c => StartLivenessCheck(c.RemotePeer),
+            (c, response) => WaitForResponseAsync(c, response, runOnLimited: true)
+        );
         if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.From(upgraded.RemoteAddress)))
         {
             Dialer.Discard(upgraded);
@@ -272,6 +281,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         }
 
         _dialer.Backoff.RecordSuccess(upgraded.RemotePeer);
+        _responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
         WatchPath(connection);
         if (connection.Limited)
         {
@@ -298,6 +308,12 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     private async Task RunAsync(PeerConnection connection)
     {
         await connection.RunAsync().ConfigureAwait(false);
+        _responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
+        if (connection.WasUnresponsive)
+        {
+            _responsiveness.OnTimedOut(connection.RemotePeer);
+        }
+
         _connections.Remove(connection);
         if (connection.IsLost && !_stopped.IsCancellationRequested)
         {

@@ -8,6 +8,7 @@ internal sealed partial class PeerConnection : IYamuxHost
 {
     private readonly List<PeerStream> _touched = [];
     private bool _controlBufferOverflowed;
+    private bool _hasReceived;
 
     /// <summary>Reads until the connection ends and returns the reason.</summary>
     private async Task<IOException> ReadAsync()
@@ -20,6 +21,7 @@ internal sealed partial class PeerConnection : IYamuxHost
                 Allowance?.OnReceived(plaintext.Length);
                 lock (_gate)
                 {
+                    _hasReceived = true;
                     _session.Receive(plaintext, Now);
                     PublishTouched();
                     if (_controlBufferOverflowed)
@@ -93,6 +95,7 @@ internal sealed partial class PeerConnection : IYamuxHost
     void IYamuxHost.RemoteClosed(YamuxStream stream)
     {
         var target = (PeerStream)stream.Host!;
+        target.IsEndedByRemote = true;
         target.Publish();
         target.EndOfInput();
     }
@@ -100,6 +103,7 @@ internal sealed partial class PeerConnection : IYamuxHost
     void IYamuxHost.StreamReset(YamuxStream stream)
     {
         var target = (PeerStream)stream.Host!;
+        target.IsEndedByRemote = true;
         target.Publish();
         target.Fault(new IOException("The stream was reset by the remote peer."));
     }

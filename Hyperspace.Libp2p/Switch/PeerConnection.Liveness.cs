@@ -14,13 +14,35 @@ internal sealed partial class PeerConnection
     private static readonly TimeSpan RemoteResponseTimeout = TimeSpan.FromSeconds(2);
 
     // Bounds how far a remote peer can extend its own timeouts by delaying its responses.
-    private static readonly TimeSpan MaxProbeGrace = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan MaxRoundTrip = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinProbeDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LoopbackProbeDelay = TimeSpan.FromSeconds(1);
 
     private TaskCompletionSource? _pendingProbe;
     private long _probeGraceTicks;
     private long _probedAt;
     private long _lastReceivedAt;
     private long _awaitingResponseSince;
+
+    // Unlike other data, a new stream and a ping are always answered within a round trip.
+    private long _unansweredSince;
+    private volatile bool _isMarkedSuspect;
+
+    /// <summary>The smoothed round-trip time, up to two seconds. Until the first ping is answered, it is the duration of the handshake.</summary>
+    public TimeSpan RoundTrip =>
+        (_session.SmoothedRoundTrip ?? _upgraded.HandshakeRoundTrip) is var measured && measured < MaxRoundTrip ? measured : MaxRoundTrip;
+
+    /// <summary>The time after which an unanswered stream or ping suggests that the connection is dead: two round trips, with a minimum.</summary>
+    public TimeSpan ProbeDelay => TimeSpan.FromTicks(Math.Max(2 * RoundTrip.Ticks, (IsLoopback ? LoopbackProbeDelay : MinProbeDelay).Ticks));
+
+    /// <summary>Whether the connection may be dead, because a response is late or nothing has arrived since <see cref="MarkSuspect"/>.</summary>
+    public bool IsSuspect => _isMarkedSuspect || IsUnansweredFor(ProbeDelay);
+
+    /// <summary>Whether nothing has arrived for four round trips after a stream was opened or a probe was sent.</summary>
+    public bool IsUnresponsive => IsUnansweredFor(PeerResponsiveness.GetTimeout(RoundTrip, IsLoopback));
+
+    /// <summary>Whether this peer closed the connection while the remote peer was unresponsive.</summary>
+    public bool WasUnresponsive { get; private set; }
 
     /// <summary>The timestamp at which data was last received.</summary>
     public long LastReceivedAt => Volatile.Read(ref _lastReceivedAt);
@@ -50,9 +72,10 @@ internal sealed partial class PeerConnection
                 return Task.CompletedTask;
             }
 
-            _probeGraceTicks = IsLoopback ? 0 : Math.Min(2 * _session.RoundTrip.GetValueOrDefault().Ticks, MaxProbeGrace.Ticks);
+            _probeGraceTicks = IsLoopback ? 0 : 2 * RoundTrip.Ticks;
             _probedAt = _pendingProbe is null ? _time.GetTimestamp() : _probedAt;
             response = (_pendingProbe ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            OnResponseExpected();
             _session.Ping(Now);
             flush = BeginFlush();
         }
@@ -82,12 +105,23 @@ internal sealed partial class PeerConnection
     /// <summary>Aborts a dead connection without sending GoAway.</summary>
     public void AbortAsDead() => Abort(new IOException("The connection is dead: the remote peer has stopped responding on it."));
 
+    /// <summary>Marks the connection as possibly dead until data arrives. Call this before a probe.</summary>
+    public void MarkSuspect() => _isMarkedSuspect = true;
+
+    private bool IsUnansweredFor(TimeSpan duration) => Volatile.Read(ref _unansweredSince) is not 0 and var since && _time.GetElapsedTime(since) >= duration;
+
     // The methods below are called under the lock.
+
+    private void OnResponseExpected() => _unansweredSince = _unansweredSince == 0 ? _time.GetTimestamp() : _unansweredSince;
 
     private void OnDataReceived()
     {
         Volatile.Write(ref _lastReceivedAt, _time.GetTimestamp());
         _awaitingResponseSince = 0;
+
+        // The read loop also gets here before its first read, when the first streams may already be open.
+        _unansweredSince = _hasReceived ? 0 : _unansweredSince;
+        _isMarkedSuspect = false;
         _pendingProbe?.TrySetResult();
         _pendingProbe = null;
     }

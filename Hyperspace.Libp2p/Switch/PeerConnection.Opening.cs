@@ -3,13 +3,15 @@ using Hyperspace.Libp2p.Multistream;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <content>
-/// Opens streams. The first stream of a protocol waits for negotiation. Later streams of <see cref="SwitchOptions.OptimisticProtocols"/> are usable
-/// immediately, and the negotiation response is read before their data.
+/// Opens streams. A stream of the <see cref="SwitchOptions.OptimisticProtocols"/> is usable immediately, and the negotiation response is read before its data.
 /// </content>
 internal sealed partial class PeerConnection
 {
-    // The protocols eligible for optimistic negotiation that the remote peer has already accepted on this connection.
-    private readonly HashSet<string> _negotiatedProtocols = new(StringComparer.Ordinal);
+    /// <summary>The protocols in the remote peer's latest Identify message, or null before the first message. Set by the switch.</summary>
+    public IReadOnlyList<string>? RemoteProtocols { get; set; }
+
+    /// <inheritdoc cref="UpgradedConnection.AcceptsEarlyData"/>
+    public bool AcceptsEarlyData => _upgraded.AcceptsEarlyData;
 
     /// <summary>Opens a stream and negotiates the first of <paramref name="protocols"/> that the remote peer supports.</summary>
     /// <exception cref="IOException">The connection is closed, or the remote peer supports none of the protocols.</exception>
@@ -21,18 +23,20 @@ internal sealed partial class PeerConnection
         }
 
         PeerStream stream;
-        var proposal = new MultistreamDialer(protocols);
+        var isOptimistic = CanOpenOptimistically(protocols[0]);
+        var proposal = new MultistreamDialer(isOptimistic && protocols.Count > 1 ? [protocols[0]] : protocols);
         lock (_gate)
         {
             // The backlog slot is not released on failure, because this connection cannot open any more streams.
             ThrowIfClosed();
             stream = new PeerStream(this, _session.Open(Now));
             OnDataSent();
-            if (protocols is [var only] && _negotiatedProtocols.Contains(only) && HasReceivedRecently())
+            OnResponseExpected();
+            if (isOptimistic)
             {
                 // The proposal is sent together with the first write.
                 _session.Write(stream.State, proposal.Start().Span);
-                stream.SetPendingProposal(only, proposal);
+                stream.SetPendingProposal(protocols[0], proposal);
                 return stream;
             }
         }
@@ -40,14 +44,6 @@ internal sealed partial class PeerConnection
         try
         {
             stream.Protocol = await stream.NegotiateAsync(proposal, _options.NegotiationTimeout, _time, cancellationToken).ConfigureAwait(false);
-            if (_options.OptimisticProtocols.Contains(stream.Protocol))
-            {
-                lock (_gate)
-                {
-                    _negotiatedProtocols.Add(stream.Protocol);
-                }
-            }
-
             return stream;
         }
         catch
@@ -58,31 +54,31 @@ internal sealed partial class PeerConnection
         }
     }
 
-    /// <summary>
-    /// Reads the remote peer's response to the protocol that was proposed for a stream. This completes an optimistic negotiation, in which the stream is used
-    /// before the remote peer has accepted the protocol.
-    /// </summary>
-    /// <exception cref="IOException">The remote peer no longer supports the protocol, or the connection is closed.</exception>
-    public async Task CompleteNegotiationAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal, CancellationToken cancellationToken)
+    /// <summary>Completes an optimistic negotiation by reading the remote peer's response. Returns the failure, or null if the protocol was accepted.</summary>
+    public async Task<IOException?> CompleteNegotiationAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal)
     {
         // Flush the proposal, in case the caller reads before writing.
         ExecuteAndFlush(stream, static (_, _) => { });
         try
         {
-            await channel.NegotiateAsync(proposal, _options.NegotiationTimeout, _time, cancellationToken, isStarted: true).ConfigureAwait(false);
+            await channel.NegotiateAsync(proposal, _options.NegotiationTimeout, _time, CancellationToken.None, isStarted: true).ConfigureAwait(false);
+            return null;
         }
-        catch (IOException)
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            lock (_gate)
-            {
-                _negotiatedProtocols.Remove(stream.Protocol);
-            }
-
+            // The acceptance precedes everything else that the remote peer sends on the stream, so without it no handler has run.
+            var isRejected = proposal.IsRejected || stream.IsEndedByRemote || WasRefused;
             stream.Reset();
-            throw;
+            return isRejected
+                ? new StreamRejectedException($"The remote peer rejected the stream for {stream.Protocol}: {e.Message}", e)
+                : e as IOException ?? stream.CreateClosedException();
         }
     }
 
-    // A silently dropped connection is usually detected when a stream fails to open. No request was sent at that point, so the call can use another connection.
-    private bool HasReceivedRecently() => _pendingProbe is null && _time.GetElapsedTime(_lastReceivedAt) < TimeSpan.FromSeconds(1);
+    /// <summary>Waits for a task that needs a response. Returns false if this connection is silent while another connection to the peer responds.</summary>
+    public ValueTask<bool> WaitForResponseAsync(Task response) => _waitForResponse(this, response);
+
+    // If the connection may be dead or the protocol unsupported, waiting for the negotiation proves that a failed request was never sent.
+    private bool CanOpenOptimistically(string protocol) =>
+        AcceptsEarlyData && !IsSuspect && _options.OptimisticProtocols.Contains(protocol) && RemoteProtocols?.Contains(protocol) != false;
 }

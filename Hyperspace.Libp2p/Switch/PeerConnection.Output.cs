@@ -160,7 +160,7 @@ internal sealed partial class PeerConnection
         }
         catch (Exception e) when (IsEndOfConnection(e))
         {
-            Abort(e as IOException ?? new IOException("The connection was closed.", e));
+            Abort(e as IOException ?? new IOException("The connection was closed.", e), isByRemote: true);
             lock (_gate)
             {
                 EndFlush();

@@ -27,6 +27,12 @@ internal sealed record UpgradedConnection(
 {
     /// <inheritdoc cref="RawConnection.Endpoints"/>
     public TcpEndpoints? Endpoints { get; init; }
+
+    /// <summary>The duration of the Noise handshake, which is one round trip on either side.</summary>
+    public TimeSpan HandshakeRoundTrip { get; init; }
+
+    /// <inheritdoc cref="NoiseSession.AcceptsEarlyData"/>
+    public bool AcceptsEarlyData { get; init; }
 }
 
 /// <summary>
@@ -45,6 +51,7 @@ internal sealed partial class PeerConnection
     private readonly ILogger _logger;
     private readonly Action<PeerStream> _onInboundStream;
     private readonly Action<PeerConnection> _onUnresponsive;
+    private readonly Func<PeerConnection, Task, ValueTask<bool>> _waitForResponse;
     private readonly CancellationTokenSource _closed = new();
     private readonly SemaphoreSlim _backlog;
     private readonly SwitchOptions _options;
@@ -58,13 +65,15 @@ internal sealed partial class PeerConnection
     /// <param name="logger">The logger for the reason that the connection closed.</param>
     /// <param name="onInboundStream">Called for each inbound stream. Runs under the lock and must not block.</param>
     /// <param name="onUnresponsive">Called when the remote peer has been unresponsive for too long.</param>
+    /// <param name="waitForResponse">Implements <see cref="WaitForResponseAsync"/>.</param>
     public PeerConnection(
         UpgradedConnection upgraded,
         YamuxOptions muxer,
         SwitchOptions options,
         ILogger logger,
         Action<PeerStream> onInboundStream,
-        Action<PeerConnection> onUnresponsive
+        Action<PeerConnection> onUnresponsive,
+        Func<PeerConnection, Task, ValueTask<bool>> waitForResponse
     )
     {
         _upgraded = upgraded;
@@ -74,6 +83,7 @@ internal sealed partial class PeerConnection
         _logger = logger;
         _onInboundStream = onInboundStream;
         _onUnresponsive = onUnresponsive;
+        _waitForResponse = waitForResponse;
         _backlog = new SemaphoreSlim(muxer.AckBacklog);
         _startedAt = LastUsedAt = _lastReceivedAt = _time.GetTimestamp();
         ClosedToken = _closed.Token;
@@ -120,6 +130,12 @@ internal sealed partial class PeerConnection
 
     /// <summary>Whether the connection ended without a GoAway from either side.</summary>
     public bool IsLost => _fault is not null && !_session.GoingAway;
+
+    /// <summary>
+    /// Whether the remote peer closed a direct connection right after the handshake, for example at its connection limit. A peer that accepts a connection
+    /// sends a ping before it reads, so this peer's streams were never served.
+    /// </summary>
+    public bool WasRefused { get; private set; }
 
     public int StreamCount
     {
@@ -170,7 +186,7 @@ internal sealed partial class PeerConnection
             await CloseAsync(YamuxGoAway.ProtocolError, reason).ConfigureAwait(false);
         }
 
-        Abort(reason);
+        Abort(reason, isByRemote: true);
         await WaitForDrainAsync().ConfigureAwait(false);
         await _ticks.DisposeAsync().ConfigureAwait(false);
         _upgraded.Channel.Dispose();
@@ -219,7 +235,13 @@ internal sealed partial class PeerConnection
         {
             if (connection._fault is null)
             {
+                var isUnanswered = s.State is { Inbound: false, Acknowledged: false };
                 connection._session.Reset(s.State);
+                if (isUnanswered)
+                {
+                    // The remote peer need not answer a stream that was reset, and would then look unresponsive.
+                    connection._session.Ping(connection.Now);
+                }
             }
 
             s.Fault(new IOException("The stream was reset by this peer."));
@@ -253,6 +275,31 @@ internal sealed partial class PeerConnection
 
             _session.Consumed(stream.State, count, Now);
             flush = BeginFlush();
+        }
+
+        StartFlush(flush);
+    }
+
+    public void GrowWindow(PeerStream stream, uint size, bool isSpeculative)
+    {
+        // On loopback a window update costs no time, and a limited circuit cannot carry even the initial window.
+        if (isSpeculative && (IsLoopback || Limited))
+        {
+            return;
+        }
+
+        bool flush;
+        lock (_gate)
+        {
+            if (_fault is not null)
+            {
+                return;
+            }
+
+            _session.GrowWindow(stream.State, size, isSpeculative);
+
+            // A speculative window leaves with the request.
+            flush = !isSpeculative && BeginFlush();
         }
 
         StartFlush(flush);
@@ -293,7 +340,7 @@ internal sealed partial class PeerConnection
             }
             catch (YamuxException e)
             {
-                end = e;
+                (end, WasUnresponsive) = (e, true);
             }
         }
 
@@ -308,7 +355,7 @@ internal sealed partial class PeerConnection
         }
     }
 
-    private void Abort(IOException reason)
+    private void Abort(IOException reason, bool isByRemote = false)
     {
         lock (_gate)
         {
@@ -317,6 +364,8 @@ internal sealed partial class PeerConnection
                 return;
             }
 
+            WasRefused = isByRemote && !_hasReceived && !IsRelayed;
+            WasUnresponsive |= !isByRemote && IsUnresponsive;
             _fault = reason;
             _pendingProbe?.TrySetResult();
             _pendingProbe = null;

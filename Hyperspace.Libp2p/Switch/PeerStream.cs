@@ -25,6 +25,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     private volatile IOException? _fault;
     private TaskCompletionSource? _windowOpened;
     private MultistreamDialer? _proposal;
+    private Task<IOException?>? _negotiation;
     private uint _unreported;
     private ReaderState _reader;
     private bool _received;
@@ -49,6 +50,9 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     /// <summary>The stream's state in the Yamux session. Access it only under the connection's lock.</summary>
     public YamuxStream State { get; }
 
+    /// <summary>Whether the remote peer has closed or reset the stream. Set under the connection's lock.</summary>
+    public bool IsEndedByRemote { get; set; }
+
     /// <summary>
     /// Records that the stream's protocol was proposed without waiting for the remote peer to accept it. The remote peer's response is then read before any
     /// data.
@@ -56,12 +60,46 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     public void SetPendingProposal(string protocol, MultistreamDialer proposal) => (Protocol, _proposal) = (protocol, proposal);
 
     public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _proposal is { } proposal ? ReadFirstAsync(proposal, buffer, cancellationToken) : ReadNextAsync(buffer, cancellationToken);
+        _proposal is null ? ReadNextAsync(buffer, cancellationToken) : ReadFirstAsync(buffer, cancellationToken);
 
-    private async ValueTask<int> ReadFirstAsync(MultistreamDialer proposal, Memory<byte> buffer, CancellationToken cancellationToken)
+    public async ValueTask<bool> WaitForAcceptanceAsync(CancellationToken cancellationToken = default)
     {
-        await _connection.CompleteNegotiationAsync(this, new NegotiationChannel(this), proposal, cancellationToken).ConfigureAwait(false);
+        if (_proposal is null)
+        {
+            return true;
+        }
+
+        _negotiation ??= _connection.CompleteNegotiationAsync(this, new NegotiationChannel(this), _proposal);
+        var negotiation = _negotiation.WaitAsync(cancellationToken);
+        if (!await _connection.WaitForResponseAsync(negotiation).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        if (await negotiation.ConfigureAwait(false) is { } failure)
+        {
+            return _connection.IsUsable || _connection.WasRefused ? throw failure : false;
+        }
+
         _proposal = null;
+        return true;
+    }
+
+    public void ExpectBytes(int bytes, bool isSpeculative)
+    {
+        if (bytes > State.TargetWindow)
+        {
+            _connection.GrowWindow(this, (uint)bytes, isSpeculative);
+        }
+    }
+
+    private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        if (!await WaitForAcceptanceAsync(cancellationToken).ConfigureAwait(false))
+        {
+            _proposal = await _negotiation!.WaitAsync(cancellationToken).ConfigureAwait(false) is { } failure ? throw failure : null;
+        }
+
         return await ReadNextAsync(buffer, cancellationToken).ConfigureAwait(false);
     }
 

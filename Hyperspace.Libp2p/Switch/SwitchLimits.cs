@@ -97,6 +97,21 @@ public static class SwitchLimits
     /// <summary>The time after which any other peer is disconnected if it answers no ping. Loopback is exempt.</summary>
     public static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(15);
 
+    /// <summary>The minimum time without a response after which a peer is reported as unresponsive. On slow links, the time is four round trips.</summary>
+    public static readonly TimeSpan MinUnresponsiveTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Replaces <see cref="MinUnresponsiveTime"/> on loopback, where a late response means that the machine is busy.</summary>
+    public static readonly TimeSpan MinLoopbackUnresponsiveTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>The delay before an unresponsive peer that is still needed is dialed again. The delay doubles with each probe.</summary>
+    public static readonly TimeSpan InitialProbeBackoff = TimeSpan.FromSeconds(5);
+
+    /// <summary>The maximum delay between the probes of an unresponsive peer.</summary>
+    public static readonly TimeSpan MaxProbeBackoff = TimeSpan.FromHours(1);
+
+    /// <summary>The maximum number of disconnected peers whose round-trip time and unresponsiveness are remembered.</summary>
+    public const int MaxMeasuredPeers = 4096;
+
     /// <summary>The time after the loss of a neighbor's connection during which calls wait for a new connection instead of failing.</summary>
     public static readonly TimeSpan RecoveryWaitTimeout = TimeSpan.FromSeconds(10);
 

@@ -32,9 +32,9 @@ public sealed record SwitchOptions
     public string AgentVersion { get; init; } = "hyperspace/0.1.0";
 
     /// <summary>
-    /// The protocols that use optimistic negotiation, which saves a round trip. Once the remote peer has accepted such a protocol on a connection, later
-    /// streams on that connection send data without waiting for another acceptance. List a protocol only if all its implementations can handle data that
-    /// arrives together with the protocol proposal. Version 3 of js-libp2p sometimes fails to handle such data.
+    /// The protocols that use optimistic negotiation: a stream's first bytes are sent with the proposal, which saves a round trip. A rejection is then reported
+    /// by the first read. This applies only to peers that announce support in the Noise handshake, as this library does, because version 3 of js-libp2p
+    /// sometimes loses such data.
     /// </summary>
     public IReadOnlySet<string> OptimisticProtocols { get; init; } = new HashSet<string>();
 

@@ -18,8 +18,8 @@ public static class YamuxLimits
     public const uint MaxWindow = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The total number of bytes that auto-tuning may add to the receive windows of all streams on one connection. This is enough for four streams to reach the
-    /// maximum window size.
+    /// The total number of bytes that auto-tuning and large messages may add to the receive windows of all streams on one connection. This is enough for four
+    /// streams to reach the maximum window size.
     /// </summary>
     public const long WindowBudget = 64 * 1024 * 1024;
 

@@ -96,6 +96,7 @@ internal sealed partial class YamuxSession
                 break;
             case YamuxFlags.Ack when _pingInFlight == header.Length:
                 RoundTrip = now - _pingSentAt;
+                RecordRoundTrip(now - _pingSentAt);
                 _pingInFlight = null;
                 break;
             default:
@@ -113,6 +114,7 @@ internal sealed partial class YamuxSession
         _streams.TryGetValue(header.StreamId, out var stream);
         if (stream is not null && !stream.Inbound && !stream.Acknowledged && (header.Flags & (YamuxFlags.Ack | YamuxFlags.Rst)) != 0)
         {
+            RecordRoundTrip(now - stream.EpochStart);
             Acknowledge(stream);
         }
 

@@ -24,6 +24,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// <summary>The round-trip time of the latest Yamux ping, or null if none has been measured.</summary>
     public TimeSpan? RoundTrip { get; private set; }
 
+    /// <summary>The moving average of the time to answer a ping or acknowledge a stream, or null before the first answer.</summary>
+    public TimeSpan? SmoothedRoundTrip { get; private set; }
+
     /// <summary>The number of streams that are open, half-closed, or closed locally and still waiting for the remote peer's FIN.</summary>
     public int StreamCount => _streams.Count;
 
@@ -136,6 +139,24 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
+    /// Enlarges a stream's receive window to <paramref name="size"/> bytes if the budget allows it. A speculative window, for data that may never come, uses
+    /// only the first half of the budget.
+    /// </summary>
+    public void GrowWindow(YamuxStream stream, uint size, bool isSpeculative)
+    {
+        var growth = (long)Math.Min(size, options.MaxWindow) - stream.TargetWindow;
+        if (growth <= 0 || stream.ReadClosed || stream.Discarding || _windowGrowth + growth > options.WindowBudget / (isSpeculative ? 2 : 1))
+        {
+            return;
+        }
+
+        _windowGrowth += growth;
+        stream.TargetWindow += (uint)growth;
+        stream.ReceiveWindow += (uint)growth;
+        Send(YamuxType.WindowUpdate, TakeAckFlag(stream), stream.Id, (uint)growth);
+    }
+
+    /// <summary>
     /// Reduces the stream's and the session's counts of unread bytes. Called when bytes leave the stream's buffer. Merely removing a stream from the session
     /// does not reduce the counts, because the stream may still hold bytes for the reader.
     /// </summary>
@@ -215,6 +236,10 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             host.StreamReset(stream);
         }
     }
+
+    // Queues and busy processes only ever add to a sample, so the average follows shorter samples faster than longer ones.
+    private void RecordRoundTrip(TimeSpan sample) =>
+        SmoothedRoundTrip = SmoothedRoundTrip is { } average ? average + ((sample - average) / (sample < average ? 2 : 8)) : sample;
 
     private void RemoveIfClosed(YamuxStream stream)
     {

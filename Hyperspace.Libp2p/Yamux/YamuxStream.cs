@@ -27,7 +27,7 @@ internal sealed class YamuxStream(uint id, bool inbound)
     /// <summary>The number of received bytes that the application has not read yet.</summary>
     public uint Unread { get; internal set; }
 
-    /// <summary>The time of the latest window update.</summary>
+    /// <summary>The time at which the stream was opened, or its window was last replenished.</summary>
     public TimeSpan EpochStart { get; internal set; }
 
     /// <summary>Whether the stream's SYN has been acknowledged.</summary>

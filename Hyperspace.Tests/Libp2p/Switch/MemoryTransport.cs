@@ -20,6 +20,14 @@ internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransp
 
         /// <summary>A callback that is awaited during every dial.</summary>
         public Func<Multiaddr, CancellationToken, Task> OnDial { get; set; } = (_, _) => Task.CompletedTask;
+
+        /// <summary>Creates the two ends of a connection. The default connects them with pipes.</summary>
+        public Func<(Stream Dialer, Stream Listener)> Connect { get; set; } =
+            () =>
+            {
+                var (up, down) = (new Pipe(), new Pipe());
+                return (new Duplex(down.Reader, up.Writer), new Duplex(up.Reader, down.Writer));
+            };
     }
 
     public bool CanDial(Multiaddr address) => IsMemory(address.WithoutPeer());
@@ -36,10 +44,10 @@ internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransp
         }
 
         var limit = target.IsRelayed ? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024) : default;
-        var (up, down) = (new Pipe(), new Pipe());
+        var (dialed, accepted) = network.Connect();
         var source = Multiaddr.Parse("/ip4/127.0.0.1/udp/1");
-        return listener.Writer.TryWrite(new RawConnection(new Duplex(up.Reader, down.Writer), source, limit.Start(TimeProvider.System)))
-            ? new RawConnection(new Duplex(down.Reader, up.Writer), target, limit.Start(TimeProvider.System))
+        return listener.Writer.TryWrite(new RawConnection(accepted, source, limit.Start(TimeProvider.System)))
+            ? new RawConnection(dialed, target, limit.Start(TimeProvider.System))
             : throw new IOException($"The listener at {target} has closed.");
     }
 

@@ -141,7 +141,15 @@ public class MovedPeerTests(ITestOutputHelper output)
 
         public RpcService Rpc { get; }
 
-        public static async Task<Stack> StartAsync() => new(await TestSwitch.StartAsync());
+        public static async Task<Stack> StartAsync() =>
+            new(
+                await TestSwitch.StartAsync(o =>
+                    o with
+                    {
+                        OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId, "/meshsub/1.2.0" },
+                    }
+                )
+            );
 
         public static Task UntilMeshedAsync(Stack a, Stack b) =>
             Eventually.TrueAsync(() => a.Gossip.GetMesh(Topic).Contains(b.Network.PeerId) && b.Gossip.GetMesh(Topic).Contains(a.Network.PeerId));

@@ -145,6 +145,38 @@ public class YamuxSessionTests
     }
 
     [Fact]
+    public void Speculative_windows_leave_half_of_the_budget_for_announced_messages()
+    {
+        const uint Large = 2 * YamuxOptions.InitialWindow;
+        var session = new YamuxSession(dialer: true, Options with { WindowBudget = Large }, _host);
+        var (first, second, third) = (session.Open(Start), session.Open(Start), session.Open(Start));
+        session.GrowWindow(first, Large, isSpeculative: true);
+        session.GrowWindow(second, Large, isSpeculative: true);
+        Assert.Equal((Large, YamuxOptions.InitialWindow), (first.ReceiveWindow, second.ReceiveWindow));
+
+        session.GrowWindow(second, Large, isSpeculative: false);
+        session.GrowWindow(third, Large, isSpeculative: false);
+        Assert.Equal((Large, YamuxOptions.InitialWindow), (second.ReceiveWindow, third.ReceiveWindow));
+
+        session.Reset(first);
+        session.GrowWindow(third, Large, isSpeculative: false);
+        Assert.Equal(Large, third.ReceiveWindow);
+    }
+
+    [Fact]
+    public void Round_trip_is_smoothed_over_pings_and_stream_acknowledgments()
+    {
+        var (second, stream) = (TimeSpan.FromSeconds(1), _listener.Open(Start));
+        _listener.Ping(Start);
+        Receive(YamuxType.Ping, YamuxFlags.Ack, 0, 0, now: second);
+        Receive(YamuxType.WindowUpdate, YamuxFlags.Ack, stream.Id, 0, now: 9 * second);
+        Assert.Equal(2 * second, _listener.SmoothedRoundTrip);
+
+        Receive(YamuxType.WindowUpdate, YamuxFlags.Ack, _listener.Open(9 * second).Id, 0, now: 10 * second);
+        Assert.Equal(1.5 * second, _listener.SmoothedRoundTrip);
+    }
+
+    [Fact]
     public void Window_does_not_grow_for_a_slow_reader()
     {
         _listener.Ping(Start);

@@ -1,0 +1,39 @@
+namespace Hyperspace.Libp2p.Rpc;
+
+/// <summary>The ids of the latest inbound calls, so that a request that is repeated on another connection is served once. This type is thread-safe.</summary>
+internal sealed class ReceivedCalls(int capacity, TimeProvider time)
+{
+    // A repeat does not include its own time in transit in the age that it reports.
+    private static readonly TimeSpan MaxTransitTime = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<(PeerId Caller, ulong Id)> _ids = [];
+    private readonly Queue<((PeerId Caller, ulong Id) Call, long At)> _byAge = new();
+    private long? _newestForgotten;
+
+    /// <summary>Records a call. Returns false if it has arrived before, or is a repeat whose first copy may have been forgotten.</summary>
+    /// <param name="caller">The calling peer.</param>
+    /// <param name="id">The call id.</param>
+    /// <param name="repeatedAfter">The time since the caller sent the first copy, or zero for the first copy.</param>
+    public bool TryAdd(PeerId caller, ulong id, TimeSpan repeatedAfter)
+    {
+        lock (_gate)
+        {
+            var now = time.GetTimestamp();
+            while (_byAge.TryPeek(out var oldest) && (_byAge.Count >= capacity || time.GetElapsedTime(oldest.At, now) >= RpcLimits.CallIdRetention))
+            {
+                _ids.Remove(_byAge.Dequeue().Call);
+                _newestForgotten = oldest.At;
+            }
+
+            var mayBeForgotten = repeatedAfter > TimeSpan.Zero && _newestForgotten is { } at && time.GetElapsedTime(at, now) <= repeatedAfter + MaxTransitTime;
+            if (mayBeForgotten || !_ids.Add((caller, id)))
+            {
+                return false;
+            }
+
+            _byAge.Enqueue(((caller, id), now));
+            return true;
+        }
+    }
+}
