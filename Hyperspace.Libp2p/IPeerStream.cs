@@ -1,3 +1,5 @@
+using Hyperspace.Libp2p.Traffic;
+
 namespace Hyperspace.Libp2p;
 
 /// <summary>Thrown when the remote peer rejects a stream that was used before its protocol was accepted. No handler has received the stream's data.</summary>
@@ -55,6 +57,12 @@ public interface IPeerStream : IAsyncDisposable
         await WriteAsync(data, cancellationToken).ConfigureAwait(false);
         await CloseWriteAsync(cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>
+    /// Assigns the stream's uncounted and future bytes to an account, and protects the connection from trimming until the stream is disposed. With a null
+    /// account, the bytes are not counted, because the caller counts them.
+    /// </summary>
+    void CountAs(TrafficAccount? account, TrafficKind kind) { }
 
     /// <summary>Aborts the stream in both directions (RST). This method is idempotent.</summary>
     void Reset();

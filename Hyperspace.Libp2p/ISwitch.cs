@@ -1,5 +1,6 @@
 using System.Net;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p;
 
@@ -181,6 +182,12 @@ public interface ISwitch
     /// hint to try other peers first. While callers keep asking about a disconnected, unresponsive peer, it is dialed in the background with a backoff.
     /// </summary>
     bool IsUnresponsive(PeerId peer) => false;
+
+    /// <summary>The byte counters and the budget for background traffic, or null if the switch counts nothing.</summary>
+    TrafficMeter? Traffic => null;
+
+    /// <summary>Returns whether a peer is connected only recently and for no lasting purpose, so that its connection will probably be closed soon.</summary>
+    bool IsTransient(PeerId peer) => false;
 
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>
     PeerRecord? Find(PeerId peer);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Net.Sockets;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p;
 
@@ -60,19 +61,15 @@ public static class Libp2pTelemetry
 
     // Observable, so that each packet only increments a field. The totals are read at collection time.
     internal static ObservableCounter<long> Bytes { get; } =
-        Meter.CreateObservableCounter(
+        Meter.CreateObservableCounter<long>(
             "hyperspace.network.io",
-            () => (Measurement<long>[])[MeasureDirection(ref _sent, "transmit"), MeasureDirection(ref _received, "receive")],
+            MeasureBytes,
             "By",
-            "Bytes sent to and received from other peers, before encryption."
+            "Bytes sent to and received from other peers, by protocol, including estimated TCP/IP headers."
         );
 
-    private static long _sent;
-    private static long _received;
-
-    internal static void RecordBytesSent(int bytes) => Interlocked.Add(ref _sent, bytes);
-
-    internal static void RecordBytesReceived(int bytes) => Interlocked.Add(ref _received, bytes);
+    /// <summary>Creates the instruments. An observable instrument is never accessed, so nothing else guarantees that it exists.</summary>
+    internal static void EnsureCreated() => GC.KeepAlive(Bytes);
 
     /// <summary>Returns a short, low-cardinality name for the cause of a failure.</summary>
     internal static string GetErrorType(Exception e) =>
@@ -84,6 +81,8 @@ public static class Libp2pTelemetry
             _ => "_OTHER",
         };
 
-    private static Measurement<long> MeasureDirection(ref long bytes, string direction) =>
-        new(Interlocked.Read(ref bytes), new KeyValuePair<string, object?>("network.io.direction", direction));
+    private static IEnumerable<Measurement<long>> MeasureBytes() =>
+        from account in TrafficMeter.ProcessTotals
+        from total in ((string Direction, long Bytes)[])[("transmit", account.Sent), ("receive", account.Received)]
+        select new Measurement<long>(total.Bytes, new("network.io.direction", total.Direction), new("hyperspace.protocol", account.Label));
 }

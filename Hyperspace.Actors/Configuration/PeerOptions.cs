@@ -118,6 +118,11 @@ public sealed record PeerOptions
     /// </summary>
     public long? RelayBudget { get; init; }
 
+    /// <summary>
+    /// The cap on background bytes sent and received per day, <see cref="long.MaxValue"/> for no cap, or null for a default that depends on the reachability.
+    /// </summary>
+    public long? MaxTraffic { get; init; }
+
     /// <summary>Whether to find and announce peers on the local network with multicast DNS, or null to follow <see cref="JoinsNetwork"/>.</summary>
     public bool? Mdns { get; init; }
 

@@ -252,7 +252,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
 /// <summary>
 /// The delay between checks of the connections to the bootstrap peers. While any bootstrap peer is unreachable, the delay starts at 1 s and doubles up to 60 s.
-/// While all are connected, the delay is 10 s.
+/// After 20 failed rounds, it is 5 minutes. While all are connected, the delay is 10 s.
 /// </summary>
 /// <param name="Delay">The delay before the next check.</param>
 /// <param name="Failures">The number of consecutive rounds in which a dial failed.</param>
@@ -260,11 +260,13 @@ internal sealed record BootstrapBackoff(TimeSpan Delay, int Failures)
 {
     private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(10);
     private const double MaxDelaySeconds = 60;
+    private const int MaxFrequentRounds = 20;
+    private static readonly TimeSpan OutageInterval = TimeSpan.FromMinutes(5);
 
     public static BootstrapBackoff Initial { get; } = new(TimeSpan.Zero, 0);
 
     public BootstrapBackoff Next(bool allConnected) =>
-        allConnected
-            ? new BootstrapBackoff(SteadyInterval, 0)
-            : new BootstrapBackoff(TimeSpan.FromSeconds(Math.Min(MaxDelaySeconds, Math.Pow(2, Math.Min(Failures, 10)))), Failures + 1);
+        allConnected ? new BootstrapBackoff(SteadyInterval, 0)
+        : Failures >= MaxFrequentRounds ? new BootstrapBackoff(OutageInterval, Failures)
+        : new BootstrapBackoff(TimeSpan.FromSeconds(Math.Min(MaxDelaySeconds, Math.Pow(2, Math.Min(Failures, 10)))), Failures + 1);
 }

@@ -7,18 +7,6 @@ namespace Hyperspace.Actors.Transport;
 internal static class LightLimits
 {
     /// <summary>
-    /// For a peer started with <c>--profile light</c>, the connection count above which the peer begins closing connections. Such a peer needs few neighbors.
-    /// Overrides <c>SwitchLimits.HighWater</c>.
-    /// </summary>
-    public const int HighWater = 48;
-
-    /// <summary>
-    /// The number of connections that a peer started with <c>--profile light</c> keeps when it closes excess connections. Overrides
-    /// <c>SwitchLimits.LowWater</c>.
-    /// </summary>
-    public const int LowWater = 32;
-
-    /// <summary>
     /// The maximum number of entries in the peer store when running with <c>--profile light</c>. Overrides <c>SwitchLimits.MaxKnownPeers</c>.
     /// </summary>
     public const int MaxKnownPeers = 1024;

@@ -28,14 +28,7 @@ internal static class LightNetwork
                 MaxHistoryBytes = LightLimits.MaxHistoryBytes,
             };
 
-    /// <summary>Returns the options for the libp2p switch. The connection limits are lowered if the peer runs with <c>--profile light</c>.</summary>
+    /// <summary>Returns the options for the libp2p switch. The peer store is smaller if the peer runs with <c>--profile light</c>.</summary>
     public static SwitchOptions ApplyConnectionLimits(SwitchOptions options, PeerProfile profile) =>
-        profile != PeerProfile.Light
-            ? options
-            : options with
-            {
-                HighWater = LightLimits.HighWater,
-                LowWater = LightLimits.LowWater,
-                MaxKnownPeers = LightLimits.MaxKnownPeers,
-            };
+        profile != PeerProfile.Light ? options : options with { MaxKnownPeers = LightLimits.MaxKnownPeers };
 }

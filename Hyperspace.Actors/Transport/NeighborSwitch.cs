@@ -6,6 +6,7 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Actors.Transport;
 
@@ -113,6 +114,10 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
     public TimeSpan? GetRoundTripTime(PeerId peer) => network.GetRoundTripTime(peer);
 
     public bool IsUnresponsive(PeerId peer) => network.IsUnresponsive(peer);
+
+    public TrafficMeter Traffic => network.Traffic;
+
+    public bool IsTransient(PeerId peer) => network.IsTransient(peer);
 
     public PeerRecord? Find(PeerId peer) => network.Find(peer);
 

@@ -66,7 +66,9 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             identity.Keys,
             new GossipSubOptions
             {
-                Parameters = LightNetwork.GetGossipParameters(options.Profile),
+                // IHAVE goes to Dlazy peers only, so that its cost does not grow with the number of connections.
+                Parameters = LightNetwork.GetGossipParameters(options.Profile) with { GossipFactor = 0 },
+                GetTrafficLabel = TrafficPolicy.GetTopicLabel,
                 TimeProvider = time,
                 Logger = loggers.CreateLogger<GossipSubService>(),
             }
@@ -79,7 +81,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         var kademlia = new KademliaOptions
         {
             ProtocolId = options.KadProtocol,
-            Mode = options.Profile == PeerProfile.Light ? KademliaMode.Client : KademliaMode.Server,
+            Mode = options.Profile == PeerProfile.Light || options.JoinsNetwork ? KademliaMode.Client : KademliaMode.Server,
             Validators = validators.Records,
         };
         var table = new RoutingTableFile(options.DataDirectory, options.JoinsNetwork ? RoutingTableFile.NetworkFileName : RoutingTableFile.FileName);
@@ -89,6 +91,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             HandlersRegistered = handlersRegistered.Task,
             RootTraceMethods = TracedMethods,
             BulkMethods = BulkMethods,
+            GetTrafficKind = (peer, method, isInbound) => TrafficPolicy.GetKind(directory, peer, method, isInbound),
             ExplainOpenFailure = options.JoinsNetwork ? ExplainFailedCall : null,
         };
         return new NetworkProtocols(

@@ -1,9 +1,10 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>The budget for background traffic.</summary>
-internal sealed class TrafficBudget : ITrafficBudget
+/// <summary>Reports whether this peer's own background traffic has reached the cap. Traffic that strangers cause does not count.</summary>
+internal sealed class TrafficBudget(Libp2pSwitch network) : ITrafficBudget
 {
-    public bool IsExhausted => false;
+    public bool IsExhausted => network.Traffic.Budget.State.IsOwnPaused;
 }

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -91,7 +92,7 @@ public static class TransportExtensions
         );
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
-        services.AddSingleton<Common.ITrafficBudget, TrafficBudget>();
+        services.AddSingleton<ITrafficBudget, TrafficBudget>();
         services.AddHostedService<NetworkService>();
         services.AddSingleton(s => new DhtIndexRouting(
             s.GetRequiredService<NetworkProtocols>().Routing,
@@ -101,6 +102,7 @@ public static class TransportExtensions
         services.AddSingleton<IndexService>();
         services.AddSingleton<IIndex>(s => s.GetRequiredService<IndexService>());
         services.AddHostedService(s => s.GetRequiredService<IndexService>());
+        services.AddHostedService<NetworkRoleService>();
         services.AddSingleton<PublicRendezvous>();
         services.AddSingleton<IRendezvous>(s => s.GetRequiredService<PublicRendezvous>());
         services.AddHostedService(s => s.GetRequiredService<PublicRendezvous>());

@@ -121,6 +121,7 @@ public sealed record ReputationRate(
 /// <param name="ProcessId">The operating system's process ID.</param>
 /// <param name="Underway">The long-running operations in progress, such as the initial indexing of documents.</param>
 /// <param name="Network">The network mode, reachability and connectivity steps.</param>
+/// <param name="Traffic">The bytes by protocol, and the cap on background traffic.</param>
 public sealed record PeerInfo(
     string PeerId,
     string DisplayName,
@@ -138,8 +139,22 @@ public sealed record PeerInfo(
     long MemoryBytes,
     int ProcessId,
     IReadOnlyList<LongWork> Underway,
-    NetworkStatus Network
+    NetworkStatus Network,
+    TrafficStatus Traffic
 );
+
+/// <summary>The traffic with other peers since the peer started.</summary>
+/// <param name="Protocols">The bytes of each protocol, largest first.</param>
+/// <param name="BackgroundBytes">The bytes sent and received that count toward the cap.</param>
+/// <param name="MaxBytesPerDay">The cap on background traffic, or null if there is none.</param>
+/// <param name="CapReached">Whether the cap is reached, so that the peer has paused its background work for strangers.</param>
+public sealed record TrafficStatus(IReadOnlyList<ProtocolTraffic> Protocols, long BackgroundBytes, long? MaxBytesPerDay, bool CapReached);
+
+/// <summary>The bytes of one protocol.</summary>
+/// <param name="Protocol">The protocol, such as "rpc/tool" or "dht". Handshakes, keep-alives, framing and estimated TCP/IP headers are "connection".</param>
+/// <param name="Sent">The number of bytes sent.</param>
+/// <param name="Received">The number of bytes received.</param>
+public sealed record ProtocolTraffic(string Protocol, long Sent, long Received);
 
 /// <summary>The way in which a peer joins the network and is reached.</summary>
 /// <param name="Mode">The network mode: "public", "circles" or "off".</param>

@@ -10,13 +10,13 @@ public sealed record AutoNatOptions
     public int RequiredVotes { get; init; } = 2;
 
     /// <summary>How long a dial-back response counts toward the decision on whether this peer is reachable.</summary>
-    public TimeSpan MaxVoteAge { get; init; } = TimeSpan.FromMinutes(20);
+    public TimeSpan MaxVoteAge { get; init; } = TimeSpan.FromMinutes(65);
 
     /// <summary>How long a request may stay unanswered before it counts as a failed dial-back. go-libp2p reports a failure only after 15 seconds.</summary>
     public TimeSpan FailureDelay { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>The interval at which the reachability is tested again.</summary>
-    public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromMinutes(15);
+    public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromHours(1);
 
     /// <inheritdoc cref="AutoNatLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = AutoNatLimits.RequestTimeout;

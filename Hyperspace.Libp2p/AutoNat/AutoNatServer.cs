@@ -65,6 +65,11 @@ public sealed class AutoNatServer
             return AutoNatMessages.CreateResponse(DialBackStatus.BadRequest, "expected a Dial message with the sender's peer id");
         }
 
+        if (stream.Connection.Meter.Budget.State.IsServingPaused)
+        {
+            return AutoNatMessages.CreateResponse(DialBackStatus.DialRefused, "the cap on background traffic is reached");
+        }
+
         var observed = stream.Connection.RemoteAddress;
         if (observed.IsRelayed || IpGroup.GetIpAddress(observed) is not { } ip)
         {

@@ -84,4 +84,9 @@ public static class GossipSubLimits
 
     /// <summary>The maximum number of bytes of control RPCs queued for one slow peer. Messages have a separate limit, <see cref="MaxQueuedBytes"/>.</summary>
     public const int MaxQueuedControlBytes = 4 << 20;
+
+    /// <summary>
+    /// The number of gossip peers from which a new connection gets no subscriptions until it has proven to last. Most lookups never need them.
+    /// </summary>
+    public const int MaxEagerPeers = 12;
 }

@@ -17,6 +17,9 @@ public sealed record GossipSubOptions
     /// <summary>The logger, or null to disable logging.</summary>
     public ILogger? Logger { get; init; }
 
+    /// <summary>A function that returns the label under which a topic's messages are counted. It must map all topics to a few labels.</summary>
+    public Func<string, string> GetTrafficLabel { get; init; } = static _ => "gossip/other";
+
     /// <inheritdoc cref="GossipSubLimits.MaxRpcSize"/>
     public int MaxRpcSize { get; init; } = GossipSubLimits.MaxRpcSize;
 

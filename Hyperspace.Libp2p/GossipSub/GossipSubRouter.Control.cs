@@ -52,7 +52,7 @@ internal sealed partial class GossipSubRouter
 
     private void OnIWant(PeerState peer, List<ReadOnlyMemory<byte>>? ids, List<GossipEffect> effects)
     {
-        if (ids is null || peer.Score < _parameters.Score.GossipThreshold)
+        if (ids is null || IsForwardingPaused || peer.Score < _parameters.Score.GossipThreshold)
         {
             return;
         }

@@ -135,7 +135,7 @@ internal sealed partial class GossipSubRouter
             }
         }
 
-        if (_scratch.Count == 0)
+        if (_scratch.Count == 0 || IsForwardingPaused)
         {
             return;
         }

@@ -217,6 +217,11 @@ internal sealed partial class GossipSubRouter
 
         Delivered++;
         effects.Add(new GossipEffect(GossipEffectKind.Deliver, from, message, null));
+        if (IsForwardingPaused)
+        {
+            return;
+        }
+
         foreach (var peer in topic.Mesh)
         {
             if (peer != sender && ShouldForwardTo(peer, message))

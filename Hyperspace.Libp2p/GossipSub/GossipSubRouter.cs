@@ -55,6 +55,9 @@ internal sealed partial class GossipSubRouter
         _cache = new MessageCache(parameters.HistoryLength, parameters.HistoryGossip, parameters.MaxHistoryBytes);
     }
 
+    /// <summary>Whether messages are only delivered locally. Local messages are still published, but nothing is forwarded or offered with IHAVE.</summary>
+    public bool IsForwardingPaused { get; set; }
+
     public long Published { get; private set; }
 
     public long Delivered { get; private set; }

@@ -6,8 +6,12 @@ public sealed partial class GossipSubService
 {
     private const int AddressRefreshTicks = 60;
     private const string MeshTag = "gossipsub-mesh";
+    private const int MeshTagValue = 20;
     private long _heartbeats;
-    private IReadOnlySet<PeerId> _protectedPeers = new HashSet<PeerId>();
+    private IReadOnlySet<PeerId> _taggedPeers = new HashSet<PeerId>();
+
+    /// <summary>Whether the last heartbeat found the cap on background traffic reached.</summary>
+    internal bool IsForwardingPaused => _router.IsForwardingPaused;
 
     private void OnHeartbeat()
     {
@@ -18,11 +22,13 @@ public sealed partial class GossipSubService
                 RefreshAddresses();
             }
 
+            AddDeferredPeers();
             lock (_gate)
             {
+                _router.IsForwardingPaused = _network.Traffic?.Budget.State.IsServingPaused == true;
                 _router.Heartbeat(Now(), _effects);
                 Dispatch(null);
-                ProtectMeshPeers();
+                TagMeshPeers();
             }
         }
         catch (Exception e)
@@ -32,21 +38,21 @@ public sealed partial class GossipSubService
         }
     }
 
-    /// <summary>Protects mesh peers from being disconnected when the switch trims connections.</summary>
-    private void ProtectMeshPeers()
+    /// <summary>Makes the switch trim mesh peers late. They are not protected, because any stranger can join a mesh.</summary>
+    private void TagMeshPeers()
     {
         var meshes = _router.GetAllMeshPeers();
-        foreach (var peer in _protectedPeers.Except(meshes))
+        foreach (var peer in _taggedPeers.Except(meshes))
         {
-            _network.Protect(peer, MeshTag, isProtected: false);
+            _network.Tag(peer, MeshTag, 0);
         }
 
-        foreach (var peer in meshes.Except(_protectedPeers))
+        foreach (var peer in meshes.Except(_taggedPeers))
         {
-            _network.Protect(peer, MeshTag, isProtected: true);
+            _network.Tag(peer, MeshTag, MeshTagValue);
         }
 
-        _protectedPeers = meshes;
+        _taggedPeers = meshes;
     }
 
     /// <summary>

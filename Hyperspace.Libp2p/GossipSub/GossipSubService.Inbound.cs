@@ -1,10 +1,14 @@
 using Hyperspace.Libp2p.PubSub;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
 public sealed partial class GossipSubService
 {
+    // The largest tag and length of a message inside an RPC.
+    private const int MessageFieldBytes = 4;
+
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stop.Token);
@@ -12,6 +16,7 @@ public sealed partial class GossipSubService
         var batch = new InboundBatch(_options);
         var inbox = new List<GossipEffect>();
         var peer = stream.RemotePeer;
+        stream.CountAs(null, TrafficKind.Served);
 
         // The remote peer's subscriptions may arrive before Identify completes.
         AddPeer(peer, GossipSubProtocol.GetVersion(stream.Protocol) ?? GossipSubVersion.Floodsub);
@@ -20,6 +25,7 @@ public sealed partial class GossipSubService
             while (await batch.FillAsync(reader, linked.Token).ConfigureAwait(false))
             {
                 Interlocked.Add(ref _bytesIn, batch.Bytes);
+                CountReceived(batch);
                 Receive(peer, batch, inbox);
 
                 // Deliver even if the remote peer has disconnected. These messages are marked as seen, so no other copy would be delivered.
@@ -46,6 +52,24 @@ public sealed partial class GossipSubService
             {
                 RemovePeer(peer, null);
             }
+        }
+    }
+
+    private void CountReceived(InboundBatch batch)
+    {
+        var controlBytes = batch.Bytes;
+        foreach (var rpc in batch.Rpcs)
+        {
+            foreach (var message in rpc.Messages ?? [])
+            {
+                Count(_options.GetTrafficLabel(message.Topic), 0, message.Encoded.Length);
+                controlBytes -= message.Encoded.Length + MessageFieldBytes;
+            }
+        }
+
+        if (controlBytes > 0)
+        {
+            Count(ControlLabel, 0, controlBytes);
         }
     }
 

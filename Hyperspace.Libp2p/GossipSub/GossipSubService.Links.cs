@@ -8,15 +8,58 @@ public sealed partial class GossipSubService
 {
     private const int MaxDialsPerPeer = 4;
 
+    /// <summary>The number of connected peers with which gossip is postponed.</summary>
+    internal int DeferredPeers
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _deferred.Count;
+            }
+        }
+    }
+
     private void AddPeerIfSupported(PeerRecord peer)
     {
         foreach (var protocol in GossipSubProtocol.Ids)
         {
             if (peer.Protocols.Contains(protocol))
             {
-                AddPeer(peer.Peer, GossipSubProtocol.GetVersion(protocol)!.Value);
+                if (!TryDefer(peer.Peer))
+                {
+                    AddPeer(peer.Peer, GossipSubProtocol.GetVersion(protocol)!.Value);
+                }
+
                 return;
             }
+        }
+    }
+
+    /// <summary>Postpones gossip with a short-lived connection while there are enough other peers. The remote peer can still start it.</summary>
+    private bool TryDefer(PeerId peer)
+    {
+        var isTransient = _network.IsTransient(peer);
+        lock (_gate)
+        {
+            var defers = isTransient && _links.Count >= GossipSubLimits.MaxEagerPeers && !_links.ContainsKey(peer);
+            _ = defers ? _deferred.Add(peer) : _deferred.Remove(peer);
+            return defers;
+        }
+    }
+
+    private void AddDeferredPeers()
+    {
+        PeerId[] deferred;
+        lock (_gate)
+        {
+            deferred = [.. _deferred];
+            _deferred.Clear();
+        }
+
+        foreach (var peer in deferred.Where(peer => _network.ConnectedPeers.Contains(peer)).Select(_network.Find).OfType<PeerRecord>())
+        {
+            AddPeerIfSupported(peer);
         }
     }
 
@@ -159,6 +202,7 @@ public sealed partial class GossipSubService
             {
                 case GossipEffectKind.SendMessage when _links.TryGetValue(effect.Peer, out var link):
                     link.Queue.Enqueue(effect.Message!);
+                    Count(_options.GetTrafficLabel(effect.Message!.Topic), effect.Message.Encoded.Length, 0);
                     break;
                 case GossipEffectKind.SendControl when _links.TryGetValue(effect.Peer, out var link):
                     var rpc = effect.Control!;
@@ -166,6 +210,7 @@ public sealed partial class GossipSubService
                     foreach (var frame in GossipRpcCodec.EncodeControl(rpc, _options.MaxControlRpcSize))
                     {
                         link.Queue.Enqueue(frame, gossip);
+                        Count(ControlLabel, frame.Length, 0);
                     }
 
                     break;

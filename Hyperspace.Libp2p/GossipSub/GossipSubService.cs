@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.PubSub;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
@@ -12,6 +13,8 @@ namespace Hyperspace.Libp2p.GossipSub;
 /// </summary>
 public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncDisposable
 {
+    private const string ControlLabel = "gossip/control";
+
     private readonly ISwitch _network;
     private readonly KeyPair _keys;
     private readonly Author _author;
@@ -21,6 +24,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     private readonly GossipSubRouter _router;
     private readonly List<GossipEffect> _effects = [];
     private readonly Dictionary<PeerId, PeerLink> _links = [];
+    private readonly HashSet<PeerId> _deferred = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly TopicValidators _validators;
     private readonly GossipSignatureVerifier _signatures;
@@ -280,6 +284,8 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         handlers.ForEach(h => h.Dispose());
         await Task.WhenAll(handlers.Select(h => h.Completion)).ConfigureAwait(false);
     }
+
+    private void Count(string label, int sent, int received) => _network.Traffic?.Count(_network.Traffic.GetAccount(label), TrafficKind.Served, sent, received);
 
     private long Now() => (long)_options.TimeProvider.GetElapsedTime(_started).TotalMilliseconds;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
@@ -101,6 +102,7 @@ internal sealed class PeerLink(
     /// <summary>Writes queued frames until a better connection replaces the stream's connection. Throws if the stream fails.</summary>
     private async Task WriteUntilMovedAsync(IPeerStream stream)
     {
+        stream.CountAs(null, TrafficKind.Served);
         var (moveRequested, isMoved) = (stream.MoveRequested, false);
         using var broken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var watch = WatchForResetAsync(stream, broken);

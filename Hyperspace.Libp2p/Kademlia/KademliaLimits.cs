@@ -101,4 +101,13 @@ public static class KademliaLimits
     /// longer tracked.
     /// </summary>
     public const int MaxOffenders = 1024;
+
+    /// <summary>The interval between refreshes for a server whose closest peers have not changed, and for a client that knows enough servers.</summary>
+    public static readonly TimeSpan SettledRefreshInterval = TimeSpan.FromHours(6);
+
+    /// <summary>The maximum interval between refreshes for a server whose closest peers change, and for a client that knows few servers.</summary>
+    public static readonly TimeSpan UnsettledRefreshInterval = TimeSpan.FromHours(1);
+
+    /// <summary>The number of closest peers that the lookup of a bucket refresh finds. Also the number of servers that are enough for a client.</summary>
+    public const int RefreshPeers = 8;
 }

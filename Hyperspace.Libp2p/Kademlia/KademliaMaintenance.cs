@@ -6,10 +6,10 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Keeps the routing table up to date and republishes the local peer's announcements. The table is refreshed periodically, and also when it gets its first
-/// entry. Every refresh looks up the local peer's own key. A periodic refresh also looks up a key in each non-empty bucket and pings peers that have not been
-/// seen recently. An announcement is republished when it is due, or if too few peers accepted it. The routing table is saved after each refresh, and the saved
-/// peers are verified at startup.
+/// Keeps the routing table up to date and republishes the local peer's announcements. A peer looks up its own key when the table gets its first entry, and
+/// when it becomes a server. Later refreshes follow a <see cref="RefreshSchedule"/>. A server looks up its own key, pings the peers that it has not seen
+/// recently, and explores one bucket, or all buckets the first time. A client explores one random key. An announcement is republished when it is due, or if
+/// too few peers accepted it. The routing table is saved after each round, and the saved peers are verified at startup.
 /// </summary>
 internal sealed class KademliaMaintenance(
     KademliaNode node,
@@ -29,6 +29,9 @@ internal sealed class KademliaMaintenance(
     private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly Lock _gate = new();
     private readonly Dictionary<DhtKey, Announcement> _announcements = [];
+    private readonly RefreshSchedule _schedule = new(options.RefreshInterval, time.GetUtcNow());
+    private IReadOnlyList<PeerId> _closest = [];
+    private bool _hasJoined;
     private CancellationToken _stopping;
 
     /// <summary>The number of completed refresh and republish rounds.</summary>
@@ -45,9 +48,14 @@ internal sealed class KademliaMaintenance(
     }
 
     /// <summary>
-    /// Immediately refreshes the routing table and republishes the announcements that are due. Called when the routing table gets its first peer.
+    /// Immediately refreshes the routing table and republishes the announcements that are due. Called when the routing table gets its first peer, and
+    /// when this peer becomes a server.
     /// </summary>
-    public void Wake() => _wake.Writer.TryWrite(false);
+    public void Wake()
+    {
+        Volatile.Write(ref _hasJoined, true);
+        _wake.Writer.TryWrite(true);
+    }
 
     /// <summary>Announces that this peer provides a key, and republishes the announcement periodically. Returns the number of peers that accepted it.</summary>
     public Task<int> AnnounceProviderAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken) =>
@@ -82,9 +90,9 @@ internal sealed class KademliaMaintenance(
         using var timer = time.CreateTimer(_ => _wake.Writer.TryWrite(true), null, options.RefreshInterval, options.RefreshInterval);
         await RunAsync(async () =>
             {
-                await foreach (var periodic in _wake.Reader.ReadAllAsync(_stopping).ConfigureAwait(false))
+                await foreach (var _ in _wake.Reader.ReadAllAsync(_stopping).ConfigureAwait(false))
                 {
-                    await RefreshAsync(periodic).ConfigureAwait(false);
+                    await RefreshAsync(periodic: !Interlocked.Exchange(ref _hasJoined, false)).ConfigureAwait(false);
                     await AnnounceDueAsync().ConfigureAwait(false);
                     await SaveAsync().ConfigureAwait(false);
                     Rounds++;
@@ -114,6 +122,12 @@ internal sealed class KademliaMaintenance(
         await Parallel
             .ForEachAsync(saved, new ParallelOptions { MaxDegreeOfParallelism = options.Alpha, CancellationToken = _stopping }, async (peer, token) =>
             {
+                // A client finds the other servers when it needs them.
+                if (!node.IsServer && node.WithLock(s => s.Table.Count) >= KademliaLimits.RefreshPeers)
+                {
+                    return;
+                }
+
                 // Trigger a refresh after the first peer is verified, and again after the last.
                 if (await node.VerifyAsync(peer, token).ConfigureAwait(false) && node.WithLock(s => s.Table.Count) == 1)
                 {
@@ -150,25 +164,41 @@ internal sealed class KademliaMaintenance(
 
     private async Task RefreshAsync(bool periodic)
     {
-        node.WithLock(s => s.Expire(time.GetUtcNow()));
-        foreach (var peer in node.GetSeedPeers(node.Self.Bytes.Span))
+        var now = time.GetUtcNow();
+        node.WithLock(s => s.Expire(now));
+        foreach (var peer in node.GetSeedPeers(node.Self.Bytes.Span).Where(node.IsConnected))
         {
             node.MarkSeen(peer);
         }
 
-        await node.GetClosestPeersAsync(node.Self.Bytes, _stopping).ConfigureAwait(false);
+        var isSettled = node.IsServer ? GetClosest().SequenceEqual(_closest) : node.WithLock(s => s.Table.Count) >= KademliaLimits.RefreshPeers;
         if (!periodic)
         {
-            return;
+            _schedule.Restart(now);
+            await node.GetClosestPeersAsync(node.Self.Bytes, _stopping).ConfigureAwait(false);
         }
-
-        await node.ProbeStaleAsync().ConfigureAwait(false);
-
-        foreach (var bucket in node.WithLock(s => s.Table.OccupiedBuckets.TakeWhile(b => b <= MaxRefreshedPrefix).ToList()))
+        else if (_schedule.IsDue(node.IsServer ? KademliaMode.Server : KademliaMode.Client, isSettled, now) && !node.IsOverCap)
         {
-            await node.GetClosestPeersAsync(CreateRandomKeyInBucket(bucket), _stopping).ConfigureAwait(false);
+            await (node.IsServer ? RefreshServerAsync() : node.ExploreAsync(CreateRandomKeyInBucket(random.Next(2)), _stopping)).ConfigureAwait(false);
+            _schedule.OnRefreshed(now);
+            _closest = GetClosest();
         }
     }
+
+    private async Task RefreshServerAsync()
+    {
+        await node.GetClosestPeersAsync(node.Self.Bytes, _stopping).ConfigureAwait(false);
+        await node.ProbeStaleAsync().ConfigureAwait(false);
+
+        // With fewer than k servers, the lookup above has reached all of them.
+        var buckets = node.WithLock(s => s.Table.Count < options.K ? [] : s.Table.OccupiedBuckets.TakeWhile(b => b <= MaxRefreshedPrefix).ToList());
+        foreach (var bucket in _schedule.IsFirst || buckets.Count == 0 ? buckets : [buckets[random.Next(buckets.Count)]])
+        {
+            await node.ExploreAsync(CreateRandomKeyInBucket(bucket), _stopping).ConfigureAwait(false);
+        }
+    }
+
+    private IReadOnlyList<PeerId> GetClosest() => node.WithLock(s => s.Table.GetClosest(DhtKey.From(node.Self), options.K));
 
     // The key has the form of a peer id, because other implementations may parse the lookup target as one.
     private byte[] CreateRandomKeyInBucket(int prefix)

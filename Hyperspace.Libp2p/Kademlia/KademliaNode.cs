@@ -44,6 +44,12 @@ internal sealed class KademliaNode : IAsyncDisposable
 
     public PeerId Self => _switch.LocalPeer;
 
+    /// <summary>Whether this peer serves the DHT. A client never pings the peers in its routing table, because nobody else relies on that table.</summary>
+    public bool IsServer { get; set; }
+
+    /// <summary>Whether this peer's own background traffic has reached its cap.</summary>
+    public bool IsOverCap => _switch.Traffic?.Budget.State.IsOwnPaused == true;
+
     public bool IsConnected(PeerId peer) => _switch.ConnectedPeers.Contains(peer);
 
     /// <summary>Returns the known addresses of the given peer. For the local peer, returns its listen addresses.</summary>
@@ -94,6 +100,14 @@ internal sealed class KademliaNode : IAsyncDisposable
             var before = _server.Table.Count;
             (_server.Table, _, questionable) = _server.Table.MarkSeen(peer, group, _time.GetUtcNow());
             first = before == 0 && _server.Table.Count == 1;
+            if (!IsServer && questionable is not null)
+            {
+                // The peer that was just seen is the newest replacement, so it takes the place.
+                _server.Table =
+                    _time.GetUtcNow() - questionable.LastSeen >= _options.QuestionableAfter ? _server.Table.Remove(questionable.Peer) : _server.Table;
+                questionable = null;
+            }
+
             if (
                 questionable is not null
                 && (_time.GetUtcNow() - questionable.LastSeen < _options.QuestionableAfter || _pinged.Count >= MaxPings || !_pinged.Add(questionable.Peer))
@@ -136,9 +150,25 @@ internal sealed class KademliaNode : IAsyncDisposable
     /// </param>
     /// <param name="onReply">Called for each valid response, one at a time, before the query continues.</param>
     /// <param name="cancellationToken">Cancels the query.</param>
-    public async Task<LookupResult> LookupAsync(
+    public Task<LookupResult> LookupAsync(
         ReadOnlyMemory<byte> key,
         Message request,
+        Func<Message, bool>? isValid,
+        Action<LookupReply, KademliaLookup>? onReply,
+        CancellationToken cancellationToken
+    ) => LookupAsync(key, request, _limits, isValid, onReply, cancellationToken);
+
+    /// <summary>Adds the servers near a key to the routing table, with a narrow lookup on one path that costs about a quarter of a full one.</summary>
+    public Task ExploreAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken)
+    {
+        var narrow = _limits with { K = Math.Min(_limits.K, KademliaLimits.RefreshPeers), Alpha = Math.Min(_limits.Alpha, 3), DisjointPaths = 1 };
+        return LookupAsync(key, KademliaMessages.FindNode(key.Span), narrow, null, null, cancellationToken);
+    }
+
+    private async Task<LookupResult> LookupAsync(
+        ReadOnlyMemory<byte> key,
+        Message request,
+        QueryLimits limits,
         Func<Message, bool>? isValid,
         Action<LookupReply, KademliaLookup>? onReply,
         CancellationToken cancellationToken
@@ -148,7 +178,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         var started = _time.GetTimestamp();
         try
         {
-            var lookup = new KademliaLookup(new KademliaQuery(DhtKey.From(key.Span), Self, _limits, _time.GetUtcNow()), QueryPeerAsync, _time);
+            var lookup = new KademliaLookup(new KademliaQuery(DhtKey.From(key.Span), Self, limits, _time.GetUtcNow()), QueryPeerAsync, _time);
             return await lookup.RunAsync(GetSeedPeers(key.Span), reply => onReply?.Invoke(reply, lookup), cancellationToken).ConfigureAwait(false);
         }
         finally

@@ -66,7 +66,7 @@ public sealed record KademliaOptions
     /// <summary>The number of peers that must return a value before a search for that value can end early.</summary>
     public int Quorum { get; init; } = 16;
 
-    /// <summary>The interval between routing table refreshes.</summary>
+    /// <summary>The interval between maintenance rounds, and the delay before a server's first routing table refresh. Most later rounds send nothing.</summary>
     public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The interval at which this peer republishes its own records and provider records.</summary>

@@ -72,6 +72,11 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
                 if (value != Mode)
                 {
                     SetServing(value == KademliaMode.Server);
+                    if (value == KademliaMode.Server)
+                    {
+                        // The closest servers must learn about this one.
+                        _maintenance.Wake();
+                    }
                 }
             }
         }
@@ -266,7 +271,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 
     private void SetServing(bool serves)
     {
-        _inbound.IsServing = serves;
+        _node.IsServer = _inbound.IsServing = serves;
         if (serves)
         {
             _switch.Handle(_options.ProtocolId, _inbound.ServeAsync, _options.MaxInboundStreamsPerPeer);

@@ -93,7 +93,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
                 names.Length > 0,
                 names.Length > 0 ? $"active on {string.Join(", ", names)}" : failure ?? "no network interface is connected"
             );
-            await _wake.WaitAsync(_options.QueryInterval, _time, _stop.Token).ConfigureAwait(false);
+            await _wake.WaitAsync(_options.InterfaceCheckInterval, _time, _stop.Token).ConfigureAwait(false);
         }
 
         await CloseLinksAsync(except: []).ConfigureAwait(false);

@@ -15,8 +15,13 @@ public sealed record MdnsOptions
     /// <summary>A protocol that a peer must support. A peer whose Identify message lacks it is not dialed again. If null, every peer is dialed.</summary>
     public string? RequiredProtocol { get; init; }
 
-    /// <summary>The maximum interval between queries, and the interval between checks for interface changes that the system did not report.</summary>
-    public TimeSpan QueryInterval { get; init; } = TimeSpan.FromMinutes(1);
+    /// <summary>
+    /// The maximum interval between queries. A peer that starts or changes its network queries at once, so periodic queries only repair losses.
+    /// </summary>
+    public TimeSpan QueryInterval { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The interval between checks for interface changes that the system did not report.</summary>
+    public TimeSpan InterfaceCheckInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <inheritdoc cref="MdnsLimits.MaxPeers"/>
     public int MaxPeers { get; init; } = MdnsLimits.MaxPeers;

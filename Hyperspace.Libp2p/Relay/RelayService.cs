@@ -4,6 +4,7 @@ using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay.Wire;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -80,6 +81,8 @@ public sealed class RelayService
         }
     }
 
+    private bool IsOverCap => _switch.Traffic.Budget.State.IsServingPaused;
+
     /// <summary>Starts or stops offering the HOP protocol, and notifies connected peers. Open circuits are not affected.</summary>
     public void SetEnabled(bool enabled)
     {
@@ -136,6 +139,11 @@ public sealed class RelayService
     private HopMessage Reserve(PeerConnection connection, IPAddress ip)
     {
         var peer = connection.RemotePeer;
+        if (IsOverCap && !_options.IsMember(peer))
+        {
+            return RelayMessages.CreateHopStatus(RelayStatus.ReservationRefused);
+        }
+
         RelayStatus status;
         DateTimeOffset expires;
         bool watched;
@@ -205,6 +213,12 @@ public sealed class RelayService
             return;
         }
 
+        if (IsOverCap && !_options.IsMember(hop.RemotePeer) && !_options.IsMember(target))
+        {
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.ResourceLimitExceeded), cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         RelayStatus status;
         Circuit? circuit;
         lock (_gate)
@@ -252,6 +266,9 @@ public sealed class RelayService
             throw;
         }
 
+        var (account, kind) = (_switch.Traffic.GetAccount("relay"), InvolvesMember(circuit) ? TrafficKind.Exempt : TrafficKind.Served);
+        hop.CountAs(account, kind);
+        stop.CountAs(account, kind);
         CircuitMeter meter = (bytes, token) => MeterAsync(circuit, ip, limit, bytes, token);
         var end = await CircuitPipe.RunAsync(hop, stop, limit, _options.BufferSize, _time, meter, cancellationToken).ConfigureAwait(false);
         _logger.LogDebug("Circuit from {Source} to {Target} ended: {End}", circuit.Source, circuit.Target, end);
@@ -279,7 +296,7 @@ public sealed class RelayService
         lock (_gate)
         {
             delay =
-                _options.MembersOnly ? null
+                _options.MembersOnly || IsOverCap ? null
                 : limit != _options.CircuitLimit ? _budget.Charge(source, bytes, _time.GetUtcNow())
                 : limit.IsLimited && _options.DailyBudget > 0 ? _budget.Pace(bytes, _time.GetUtcNow())
                 : TimeSpan.Zero;

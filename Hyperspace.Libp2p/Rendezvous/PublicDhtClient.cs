@@ -19,7 +19,6 @@ internal sealed class PublicDhtClient : IAsyncDisposable
 
     // The last requests of a walk wait for dead servers until they time out. A walk without a response for this long has probably found its result.
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan WalkLifetime = TimeSpan.FromHours(1);
     private static readonly TimeSpan IncompleteWalkLifetime = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
@@ -94,11 +93,17 @@ internal sealed class PublicDhtClient : IAsyncDisposable
         return (await _node.GetClosestPeersAsync(key, _stopping).ConfigureAwait(false)).Count;
     }
 
-    /// <summary>Stores this peer's addresses under a key. Returns the number of servers that accepted them.</summary>
-    public async Task<int> ProvideAsync(byte[] key, IReadOnlyList<Multiaddr> addresses)
+    /// <summary>Stores this peer's addresses under a key. A renewal goes to fewer servers. Returns the number of servers that accepted them.</summary>
+    public async Task<int> ProvideAsync(byte[] key, IReadOnlyList<Multiaddr> addresses, bool isRenewal = false)
     {
         var message = KademliaMessages.AddProvider(key, new PeerAddresses(_switch.LocalPeer, addresses));
         var walk = await WalkUntilQuietAsync(key).ConfigureAwait(false);
+        if (isRenewal && walk.Completion.IsCompleted)
+        {
+            var renewed = await Task.WhenAll(Sample(GetClosest(walk), RendezvousLimits.RenewalReplicas).Select(SendAsync)).ConfigureAwait(false);
+            return renewed.Count(isAccepted => isAccepted);
+        }
+
         var sent = GetClosest(walk).ToDictionary(server => server, SendAsync);
         await walk.Completion.ConfigureAwait(false);
         await Task.WhenAll(sent.Values).ConfigureAwait(false);
@@ -268,7 +273,7 @@ internal sealed class PublicDhtClient : IAsyncDisposable
             && (
                 Servers.Count == 0
                 || Failures >= RendezvousLimits.Replicas / 2
-                || (now - startedAt).Duration() >= (Servers.Count < RendezvousLimits.Replicas ? IncompleteWalkLifetime : WalkLifetime)
+                || (now - startedAt).Duration() >= (Servers.Count < RendezvousLimits.Replicas ? IncompleteWalkLifetime : RendezvousLimits.WalkLifetime)
             );
     }
 }

@@ -24,6 +24,15 @@ public static class RendezvousLimits
     /// <summary>The number of DHT servers that store an announcement. A lookup queries half of them.</summary>
     public const int Replicas = 8;
 
+    /// <summary>The number of these servers, chosen at random, at which an unchanged announcement is renewed.</summary>
+    public const int RenewalReplicas = 3;
+
+    /// <summary>The time for which the servers closest to a key are cached, unless half of them fail. Finding them takes a few dozen connections.</summary>
+    public static readonly TimeSpan WalkLifetime = TimeSpan.FromHours(12);
+
+    /// <summary>The maximum interval between lookups for missing peers or relays. A peer that starts looks up this peer's announcement itself.</summary>
+    public static readonly TimeSpan MaxLookupInterval = TimeSpan.FromHours(1);
+
     /// <summary>The maximum number of concurrent announcements and lookups.</summary>
     public const int MaxConcurrentJobs = 6;
 

@@ -23,7 +23,7 @@ internal abstract record RendezvousJob
     public sealed record Explore : RendezvousJob;
 
     /// <summary>Publish addresses under today's key. The result is the number of servers that accepted them.</summary>
-    public sealed record Announce(RendezvousTopic Topic, IReadOnlyList<Multiaddr> Addresses) : RendezvousJob;
+    public sealed record Announce(RendezvousTopic Topic, IReadOnlyList<Multiaddr> Addresses, bool IsRenewal) : RendezvousJob;
 
     /// <summary>Read the providers of today's and yesterday's key. The result is the largest number of providers in a response.</summary>
     public sealed record Lookup(RendezvousTopic Topic) : RendezvousJob;
@@ -43,7 +43,7 @@ internal sealed class RendezvousPlanner(Func<double> random)
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     private readonly RetrySchedule _bootstrap = new(TimeSpan.FromMinutes(2));
-    private readonly RetrySchedule _explore = new(TimeSpan.FromMinutes(10), quickAttempts: 1);
+    private readonly RetrySchedule _explore = new(RendezvousLimits.MaxLookupInterval, quickAttempts: 1);
     private readonly OrderedDictionary<string, TopicState> _topics = [];
     private RendezvousView? _previous;
     private bool? _serversRespond;
@@ -108,7 +108,7 @@ internal sealed class RendezvousPlanner(Func<double> random)
                 else
                 {
                     _running++;
-                    jobs.Add(new RendezvousJob.Announce(state.Topic, view.Addresses));
+                    jobs.Add(new RendezvousJob.Announce(state.Topic, view.Addresses, state.IsVisible));
                 }
             }
 
@@ -246,7 +246,7 @@ internal sealed class RendezvousPlanner(Func<double> random)
 
         public RetrySchedule Announce { get; } = new(TimeSpan.FromMinutes(5));
 
-        public RetrySchedule Lookup { get; } = new(TimeSpan.FromMinutes(10), quickAttempts: 4);
+        public RetrySchedule Lookup { get; } = new(RendezvousLimits.MaxLookupInterval, quickAttempts: 4);
 
         public HashSet<Multiaddr> Addresses { get; set; } = [];
 

@@ -258,7 +258,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
 
     private async Task<int> AnnounceAsync(RendezvousJob.Announce job)
     {
-        var accepted = await _dht.ProvideAsync(job.Topic.GetKey(_time.GetUtcNow()), job.Addresses).ConfigureAwait(false);
+        var accepted = await _dht.ProvideAsync(job.Topic.GetKey(_time.GetUtcNow()), job.Addresses, job.IsRenewal).ConfigureAwait(false);
         var detail = accepted > 0 ? $"announced to {Count(accepted, "DHT server")}" : "no DHT server accepted the announcement";
         _switch.Connectivity.Record(ConnectivityStep.Rendezvous, accepted > 0, detail);
         LogAnnounced(job.Addresses.Count, accepted);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Hyperspace.Libp2p.Rpc.Wire;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Rpc;
@@ -58,6 +59,8 @@ internal sealed class InboundCall(
         try
         {
             var request = await ReadRequestAsync(stopping, cancellationToken).ConfigureAwait(false);
+            var kind = options.GetTrafficKind(stream.RemotePeer, request.Method, true);
+            stream.CountAs(@switch.Traffic, handlers.ContainsKey(request.Method) ? request.Method : "unknown", kind);
             if (request.Resume != 0)
             {
                 await moves.ResumeAsync(stream, request.Resume).ConfigureAwait(false);
@@ -68,6 +71,11 @@ internal sealed class InboundCall(
             {
                 await stream.WriteLastAsync(RpcFrames.EncodeDuplicate(), cancellationToken).ConfigureAwait(false);
                 return;
+            }
+
+            if (kind == TrafficKind.Served && @switch.Traffic?.Budget.State.IsServingPaused == true)
+            {
+                throw new RpcException(RpcStatus.ResourceExhausted, "The peer has reached its cap on background traffic. Use another peer, or retry later.");
             }
 
             if (stream.Allowance is not null)

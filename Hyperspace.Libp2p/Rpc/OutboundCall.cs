@@ -107,6 +107,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private void Send(IPeerStream stream, byte[] request)
     {
         _stream = stream;
+        stream.CountAs(@switch.Traffic, method, options.GetTrafficKind(peer, method, false));
         stream.ExpectBytes(options.MaxFrameBytes + RpcFrames.Overhead, isSpeculative: true);
 
         // Not awaited, because the callee may reject the request before reading all of it and then stop opening its window.

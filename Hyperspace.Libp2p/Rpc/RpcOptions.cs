@@ -1,3 +1,5 @@
+using Hyperspace.Libp2p.Traffic;
+
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>Options for <see cref="RpcService"/>.</summary>
@@ -40,6 +42,12 @@ public sealed record RpcOptions
     /// <see cref="RequestTimeout"/>, because the caller would take <see cref="RpcStatus.Unimplemented"/> as final.
     /// </summary>
     public Task HandlersRegistered { get; init; } = Task.CompletedTask;
+
+    /// <summary>
+    /// A function that receives the remote peer, the method and whether the call is inbound, and returns the kind of the call's traffic. A call of the kind
+    /// <see cref="TrafficKind.Served"/> is rejected while the budget is spent. By default, every call is exempt.
+    /// </summary>
+    public Func<PeerId, string, bool, TrafficKind> GetTrafficKind { get; init; } = static (_, _, _) => TrafficKind.Exempt;
 
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;

@@ -3,7 +3,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <summary>The properties of a connection that determine whether it is closed when there are too many connections.</summary>
 /// <param name="Item">The connection.</param>
 /// <param name="Value">The sum of the peer's tag values.</param>
-/// <param name="Protected">Whether the peer has a protection tag.</param>
+/// <param name="Protected">Whether the peer has a protection tag, or a request is in flight.</param>
 /// <param name="Limited">Whether the connection is limited by a relay.</param>
 /// <param name="Streams">The number of open streams.</param>
 /// <param name="Age">The time since the connection was established.</param>
@@ -38,4 +38,25 @@ internal static class ConnectionTrimmer
                     .Take(connections.Count - lowWater)
                     .Select(c => c.Item),
             ];
+
+    /// <summary>
+    /// Selects the connections that a client closes. Idle connections without a value are closed down to <see cref="SwitchLimits.ClientLowWater"/>, and other
+    /// unprotected connections down to <see cref="SwitchLimits.ClientHighWater"/>. Among connections of equal value, the newest is closed first. Connections in
+    /// their grace period are not counted, so the short connections of a lookup never displace a lasting neighbor.
+    /// </summary>
+    public static IReadOnlyList<T> SelectForClient<T>(IEnumerable<TrimCandidate<T>> connections, TimeSpan grace)
+    {
+        var settled = connections.Where(c => c.Age >= grace).ToList();
+        var selected = new List<T>();
+        foreach (var connection in settled.Where(c => !c.Protected).OrderBy(c => c.Value).ThenByDescending(c => c.Limited).ThenBy(c => c.Age))
+        {
+            var isUnused = connection.Value <= 0 && connection.Idle >= grace;
+            if (settled.Count - selected.Count > (isUnused ? SwitchLimits.ClientLowWater : SwitchLimits.ClientHighWater))
+            {
+                selected.Add(connection.Item);
+            }
+        }
+
+        return selected;
+    }
 }

@@ -191,13 +191,15 @@ public sealed partial class Libp2pSwitch
 
             // The side that dialed renews. The other side steps in late, and only for a peer that it needs.
             var isNeeded = _tags.Get(peer).Protected;
-            var isDue = connection.Inbound ? isNeeded && allowance.IsExpiring : isNeeded || LimitedPeers.Count <= SwitchLimits.MaxRenewedPeers;
+            var isDue = connection.Inbound ? isNeeded && allowance.IsExpiring : isNeeded || connection.IsProviderInUse || HasFewNeighbors();
             if (isDue && IsNeighbor(peer) && _connections.SelectBest(peer, allowLimited: true) == connection)
             {
                 _tasks.Run(() => RenewInBackgroundAsync(connection));
             }
         }
     }
+
+    private bool HasFewNeighbors() => ConnectedPeers.Concat(LimitedPeers).Count(IsNeighbor) <= SwitchLimits.MaxRenewedPeers;
 
     private async Task RenewInBackgroundAsync(PeerConnection worn)
     {

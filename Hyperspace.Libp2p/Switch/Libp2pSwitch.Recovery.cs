@@ -22,6 +22,7 @@ public sealed partial class Libp2pSwitch
     private volatile bool _hasLeftMachine;
     private bool _wasSentinelSilent;
     private int _checking;
+    private long? _inCallAt;
 
     private bool IsNeighbor(PeerId peer) => _options.NeighborProtocol is { } protocol && _store.Find(peer)?.Protocols.Contains(protocol) == true;
 
@@ -85,11 +86,16 @@ public sealed partial class Libp2pSwitch
 
     /// <summary>
     /// Pings the sentinels: the relays that this peer listens at, or else one host on the internet. All connections pass the same router, so these few
-    /// connections reveal a change for all of them.
+    /// connections reveal a change for all of them. The pings are frequent only during and shortly after a call.
     /// </summary>
     private void SendKeepAlives(PeerConnection[] connections)
     {
         HashSet<PeerId> sentinels = [.. ListenAddresses.Where(a => a.IsRelayed).Select(GetRelay).OfType<PeerId>()];
+        _inCallAt = connections.Any(c => c.IsInCall) ? _options.TimeProvider.GetTimestamp() : _inCallAt;
+        var maxSilence =
+            _inCallAt is { } at && _options.TimeProvider.GetElapsedTime(at) < SwitchLimits.FastKeepAliveFor ? KeepAliveIdleTime
+            : sentinels.Count > 0 ? SwitchLimits.RelayKeepAliveInterval
+            : SwitchLimits.KeepAliveInterval;
         if (sentinels.Count == 0 && connections.Where(c => !c.Inbound && CrossesRouter(c)).MinBy(c => c.StartedAt) is { } oldest)
         {
             sentinels.Add(oldest.RemotePeer);
@@ -102,7 +108,7 @@ public sealed partial class Libp2pSwitch
             connection.ConfirmReceipt();
             var isSentinel = !connection.IsRelayed && sentinels.Contains(connection.RemotePeer);
             isSentinelSilent |= isSentinel && connection.IsSilent;
-            if ((isSentinel && _options.TimeProvider.GetElapsedTime(connection.LastReceivedAt) >= KeepAliveIdleTime) || connection.IsAwaitingResponse)
+            if ((isSentinel && _options.TimeProvider.GetElapsedTime(connection.LastReceivedAt) >= maxSilence) || connection.IsAwaitingResponse)
             {
                 StartLivenessCheck(connection.RemotePeer);
             }

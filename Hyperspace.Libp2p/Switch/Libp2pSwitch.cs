@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using Hyperspace.Libp2p.Identify;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Transports;
 using Hyperspace.Libp2p.Yamux;
 using Microsoft.Extensions.Logging;
@@ -43,6 +44,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _stopped = _stopping.Token;
+        Traffic = new TrafficMeter(options.TimeProvider);
+        Libp2pTelemetry.EnsureCreated();
         _hosts = new HostResolver(options.LookUpHost);
         _tcp = new TcpTransport(options.IsPublic, _hosts) { OnConnecting = ip => Connecting?.Invoke(ip) };
         _transports = [_tcp, new WebSocketTransport(_hosts, options.Proxy, options.TimeProvider) { OnConnecting = _tcp.OnConnecting }];
@@ -87,6 +90,9 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
     /// <inheritdoc/>
     public IReadOnlyCollection<PeerId> ConnectedPeers => _connections.Peers;
+
+    /// <inheritdoc/>
+    public TrafficMeter Traffic { get; }
 
     /// <summary>A snapshot of the open connections.</summary>
     public IReadOnlyList<ConnectionInfo> Connections =>
@@ -265,7 +271,11 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             OnInboundStream,
             c => StartLivenessCheck(c.RemotePeer),
             (c, response) => WaitForResponseAsync(c, response, runOnLimited: true)
-        );
+        )
+        {
+            Meter = Traffic,
+        };
+        Traffic.CountHandshake(upgraded.Inbound);
         if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.From(upgraded.RemoteAddress)))
         {
             Dialer.Discard(upgraded);

@@ -17,12 +17,13 @@ internal sealed partial class PeerConnection : IYamuxHost
         {
             while (_upgraded.Channel.TryReadFrame(out var plaintext))
             {
-                Libp2pTelemetry.RecordBytesReceived(plaintext.Length);
                 Allowance?.OnReceived(plaintext.Length);
                 lock (_gate)
                 {
                     _hasReceived = true;
+                    _receivedDataBytes = 0;
                     _session.Receive(plaintext, Now);
+                    Meter.CountFrames(plaintext.Length, _receivedDataBytes, isSent: false, IsRelayed);
                     PublishTouched();
                     if (_controlBufferOverflowed)
                     {
@@ -67,6 +68,11 @@ internal sealed partial class PeerConnection : IYamuxHost
             return;
         }
 
+        if (payload.IsEmpty && YamuxHeader.Read(header) is { Type: YamuxType.Ping } ping)
+        {
+            Meter.ChargePing(Inbound || ping.Flags == YamuxFlags.Ack);
+        }
+
         Allowance?.OnSent(header.Length + payload.Length);
         _pending.Append(header);
         _pending.Append(payload);
@@ -86,6 +92,8 @@ internal sealed partial class PeerConnection : IYamuxHost
 
         var target = (PeerStream)stream.Host!;
         target.Receive(data);
+        _receivedDataBytes += data.Length;
+        CountData(target, 0, data.Length);
         if (_touched.Count == 0 || _touched[^1] != target)
         {
             _touched.Add(target);

@@ -59,6 +59,8 @@ internal sealed partial class PeerConnection
                     }
 
                     OnDataSent();
+                    _sentDataBytes += written;
+                    CountData(stream, written, 0);
                     data = data[written..];
                 }
 
@@ -147,13 +149,14 @@ internal sealed partial class PeerConnection
                     }
 
                     (batch, _pending, _spare) = (_pending, _spare, _pending);
+                    Meter.CountFrames(batch.Length, _sentDataBytes, isSent: true, IsRelayed);
+                    _sentDataBytes = 0;
                     for (var i = 0; i < WritersPerFlush; i++)
                     {
                         WakeNextWriter();
                     }
                 }
 
-                Libp2pTelemetry.RecordBytesSent(batch.Length);
                 await _upgraded.Channel.SendAsync(batch, ClosedToken).ConfigureAwait(false);
                 batch.Clear();
             }

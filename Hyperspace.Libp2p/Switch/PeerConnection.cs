@@ -1,6 +1,7 @@
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Multistream;
 using Hyperspace.Libp2p.Noise;
+using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Transports;
 using Hyperspace.Libp2p.Yamux;
 using Microsoft.Extensions.Logging;
@@ -89,6 +90,9 @@ internal sealed partial class PeerConnection
         ClosedToken = _closed.Token;
         (IsRelayed, IsLoopback) = (upgraded.RemoteAddress.IsRelayed, IsOnThisMachine(upgraded.RemoteAddress));
     }
+
+    /// <summary>The switch's traffic meter.</summary>
+    public required TrafficMeter Meter { get; init; }
 
     public PeerId RemotePeer => _upgraded.RemotePeer;
 
@@ -260,6 +264,7 @@ internal sealed partial class PeerConnection
                 connection._session.Discard(s.State, connection.Now);
             }
 
+            connection.EndCounting(s);
             s.EndOfInput();
         });
 
@@ -330,7 +335,12 @@ internal sealed partial class PeerConnection
 
             try
             {
-                _session.Tick(Now);
+                _session.Tick(
+                    Now,
+                    IsLoopback ? null
+                        : Inbound ? SwitchLimits.KeepAliveInterval + 3 * TickPeriod
+                        : SwitchLimits.KeepAliveInterval
+                );
                 isUnresponsive = IsResponseOverdue();
                 flush = BeginFlush();
                 if (IsDrained())

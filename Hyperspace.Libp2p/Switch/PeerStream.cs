@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Hyperspace.Libp2p.Multistream;
+using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Yamux;
 
 namespace Hyperspace.Libp2p.Switch;
@@ -29,6 +30,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     private uint _unreported;
     private ReaderState _reader;
     private bool _received;
+    private StreamTraffic _traffic;
 
     public PeerStream(PeerConnection connection, YamuxStream state)
     {
@@ -161,6 +163,8 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         return ValueTask.CompletedTask;
     }
 
+    public void CountAs(TrafficAccount? account, TrafficKind kind) => _connection.CountAs(this, account, kind);
+
     public void Reset() => _connection.Reset(this);
 
     public ValueTask DisposeAsync()
@@ -178,6 +182,8 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     public IOException CreateClosedException() => new(_fault?.Message ?? "The stream is closed.", _fault);
 
     // The members below are called under the connection's lock.
+
+    public ref StreamTraffic Traffic => ref _traffic;
 
     public void Receive(ReadOnlySpan<byte> data)
     {

@@ -118,8 +118,8 @@ public static class SwitchLimits
     /// <summary>The maximum number of lost neighbors that are redialed concurrently. Protected peers, such as circle members, are always redialed.</summary>
     public const int MaxRedialedPeers = 32;
 
-    /// <summary>The number of peers with only limited circuits above which idle circuits are renewed only for protected peers.</summary>
-    public const int MaxRenewedPeers = 32;
+    /// <summary>The number of neighbors above which idle limited circuits are renewed only for protected peers and providers in use.</summary>
+    public const int MaxRenewedPeers = 8;
 
     /// <summary>The maximum number of new circuits that one message waits for while other messages fill them.</summary>
     public const int MaxRenewalsPerMessage = 16;
@@ -170,4 +170,32 @@ public static class SwitchLimits
 
     /// <summary>The maximum size of the HTTP head in a WebSocket handshake, in bytes.</summary>
     public const int MaxHttpHeadBytes = 8 * 1024;
+
+    /// <summary>The number of connections above which a client closes connections regardless of their value. Protected connections are never closed.</summary>
+    public const int ClientHighWater = 32;
+
+    /// <summary>The number of connections above which a client closes the idle connections that no protocol values, newest first.</summary>
+    public const int ClientLowWater = 16;
+
+    /// <summary>
+    /// The number of distant neighbors that a client prefers because it dialed them, so that inbound connections cannot displace all of them.
+    /// </summary>
+    public const int ClientDialedNeighbors = 4;
+
+    /// <summary>The time after a call for which the connection to the called peer is preferred.</summary>
+    public static readonly TimeSpan ProviderInUseFor = TimeSpan.FromHours(1);
+
+    /// <summary>The age below which a connection that no service needs is assumed to be short-lived.</summary>
+    public static readonly TimeSpan TransientFor = TimeSpan.FromSeconds(45);
+
+    /// <summary>
+    /// The time without incoming data after which the side that dialed sends a ping. Routers commonly drop a TCP mapping after four minutes or more.
+    /// </summary>
+    public static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(150);
+
+    /// <summary>The time without incoming data after which an idle peer pings a relay that it listens at.</summary>
+    public static readonly TimeSpan RelayKeepAliveInterval = TimeSpan.FromSeconds(25);
+
+    /// <summary>The time after a call during which the relays are pinged every three seconds.</summary>
+    public static readonly TimeSpan FastKeepAliveFor = TimeSpan.FromMinutes(1);
 }

@@ -207,8 +207,13 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// <summary>
     /// Sends keep-alive pings, and resets locally closed streams that have waited too long for the remote peer's FIN. Call this periodically.
     /// </summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="maxSilence">
+    /// The time without incoming data after which a ping is sent, or null to ping at <see cref="YamuxOptions.KeepAliveInterval"/>. The remote peer's pings
+    /// count as data, so only the side with the shorter time pings.
+    /// </param>
     /// <exception cref="YamuxException">A ping timed out.</exception>
-    public void Tick(TimeSpan now)
+    public void Tick(TimeSpan now, TimeSpan? maxSilence = null)
     {
         // On a slow link, the response can be queued behind megabytes of data.
         if (_pingInFlight is not null && now - _pingSentAt >= options.PingTimeout && now - _receivedAt >= options.PingTimeout)
@@ -216,7 +221,11 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             throw new YamuxException($"The remote peer did not respond to a ping within {options.PingTimeout.TotalSeconds} s.");
         }
 
-        if (now - _pingSentAt >= options.KeepAliveInterval)
+        if (
+            maxSilence is { } silence
+                ? now - _receivedAt >= silence || now - _pingSentAt >= YamuxLimits.MaxRoundTripAge
+                : now - _pingSentAt >= options.KeepAliveInterval
+        )
         {
             Ping(now);
         }

@@ -16,6 +16,7 @@ public class UsageErrorTests
     [InlineData("start|--listen|nowhere", "--listen")]
     [InlineData("start|--relay|/ip4/127.0.0.1/tcp/1", "--relay")]
     [InlineData("start|--relay-budget|2GB", "--relay-budget")]
+    [InlineData("start|--max-traffic|50", "--max-traffic")]
     [InlineData("start|--relay-bytes|many", "--relay-bytes")]
     [InlineData("start|--reflector|openai=http://127.0.0.1:1/v1", "--reflector")]
     [InlineData("start|--reflector|ollama=ftp://127.0.0.1,model=m", "--reflector")]

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Tests.Libp2p;
 
@@ -54,10 +55,16 @@ internal sealed class InMemorySwitch(InMemoryNetwork network, PeerId local, Mult
 
     public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32) => _handlers[protocol] = handler;
 
-    /// <summary>Whether each peer's connection is currently protected by a protocol.</summary>
-    public ConcurrentDictionary<PeerId, bool> ProtectedPeers { get; } = new();
+    /// <summary>The latest tag value of each peer.</summary>
+    public ConcurrentDictionary<PeerId, int> Tags { get; } = new();
 
-    public void Protect(PeerId peer, string tag, bool needed) => ProtectedPeers[peer] = needed;
+    public ConcurrentDictionary<PeerId, bool> TransientPeers { get; } = new();
+
+    public TrafficMeter? Traffic { get; set; }
+
+    public void Tag(PeerId peer, string tag, int value) => Tags[peer] = value;
+
+    public bool IsTransient(PeerId peer) => TransientPeers.GetValueOrDefault(peer);
 
     public void Unhandle(string protocol)
     {

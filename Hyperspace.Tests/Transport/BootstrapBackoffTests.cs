@@ -19,4 +19,8 @@ public class BootstrapBackoffTests
         Assert.Equal(0, backoff.Next(allConnected: true).Failures);
         Assert.Equal(1, backoff.Next(allConnected: true).Next(allConnected: false).Delay.TotalSeconds);
     }
+
+    [Fact]
+    public void Long_outage_is_retried_every_five_minutes() =>
+        Assert.Equal(TimeSpan.FromMinutes(5), Enumerable.Range(0, 21).Aggregate(BootstrapBackoff.Initial, (backoff, _) => backoff.Next(false)).Delay);
 }

@@ -19,6 +19,12 @@ export const shortPeer = (id: string): string => (id.length > 12 ? '…' + id.sl
 /** Returns the name part of a tool ID (PEER/NAME). */
 export const toolName = (id: string): string => id.slice(id.indexOf('/') + 1)
 
+/** Formats a size with decimal units, as the command line does. */
+export function bytes(count: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, count)) / 3))
+  return `${number(Math.round((count / 1000 ** power) * 10) / 10)} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`
+}
+
 export function duration(ms: number): string {
   if (ms < 1) return '< 1 ms'
   if (ms < 1000) return `${Math.round(ms)} ms`

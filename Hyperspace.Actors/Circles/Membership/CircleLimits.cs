@@ -44,4 +44,13 @@ internal static class CircleLimits
 
     /// <summary>The maximum number of records per circle.</summary>
     public const int MaxRecords = 200_000;
+
+    /// <summary>The interval between syncs with a random member while all members are connected. Pushes carry new records, so this sync only repairs.</summary>
+    public static readonly TimeSpan SyncInterval = TimeSpan.FromHours(1);
+
+    /// <summary>The interval between syncs with a random member while some member is not connected. Another member may have received its records.</summary>
+    public static readonly TimeSpan PartialSyncInterval = TimeSpan.FromMinutes(10);
+
+    /// <summary>The maximum delay between dials of a member that is not connected. A member that starts dials the other members itself.</summary>
+    public static readonly TimeSpan MaxRedialDelay = TimeSpan.FromMinutes(30);
 }

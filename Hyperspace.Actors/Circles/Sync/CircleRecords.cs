@@ -44,6 +44,9 @@ internal sealed partial class CircleRecords(
     /// <summary>Raised when a connected member did not confirm a record, with the circle's ID and the member.</summary>
     public event Action<string, PeerId>? PushFailed;
 
+    /// <summary>Raised with the circle ID and the member when a pull over a limited circuit fetched records, so that more may remain.</summary>
+    public event Action<string, PeerId>? PortionPulled;
+
     /// <summary>Registers the RPC handlers.</summary>
     public void Serve()
     {
@@ -114,6 +117,11 @@ internal sealed partial class CircleRecords(
                 cancellationToken
             )
             .ConfigureAwait(false);
+        if (isLimited && remainingBytes < MaxLimitedSyncBytes)
+        {
+            PortionPulled?.Invoke(circleId, member);
+        }
+
         return remainingBytes > 0 ? error : null;
     }
 

@@ -35,7 +35,7 @@ internal sealed record CircleServices(
 internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 {
     private const string ProtectionTag = "circle";
-    private static readonly TimeSpan SyncInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PruneInterval = TimeSpan.FromHours(1);
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
@@ -44,6 +44,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private readonly Dictionary<Link, LinkState> _links = [];
     private readonly Dictionary<string, MemberProfile> _publishedProfiles = [];
     private readonly Dictionary<string, byte[]> _digests = [];
+    private readonly Dictionary<string, int> _checksSinceSync = [];
+    private readonly HashSet<Link> _backlogs = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private List<string>? _prunedFor;
@@ -63,6 +65,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         );
         Receive<SyncRequested>(requested => Sync(requested.Link, requested.PullBack));
         Receive<SyncCompleted>(OnSyncCompleted);
+        Receive<PortionPulled>(pulled => _backlogs.Add(pulled.Link));
         Receive<SyncDue>(_ => SyncWithRandomMembers());
         Receive<PruneDue>(_ => Prune());
     }
@@ -78,6 +81,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         void OnPushFailed(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: true));
         void OnPullRequested(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: false));
 
+        void OnPortionPulled(string circleId, PeerId peer) => self.Tell(new PortionPulled(new Link(circleId, peer)));
+        _services.Records.PortionPulled += OnPortionPulled;
         _services.Directory.Changed += OnChanged;
         _services.Records.PushFailed += OnPushFailed;
         _services.Membership.PullRequested += OnPullRequested;
@@ -85,6 +90,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         _unsubscribe = () =>
         {
             _services.Directory.Changed -= OnChanged;
+            _services.Records.PortionPulled -= OnPortionPulled;
             _services.Records.PushFailed -= OnPushFailed;
             _services.Membership.PullRequested -= OnPullRequested;
             connections.Dispose();
@@ -141,7 +147,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         _services.Records.NotifyConsumers();
         if (circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
         {
-            Timers.StartPeriodicTimer(nameof(SyncDue), new SyncDue(), SyncInterval);
+            Timers.StartPeriodicTimer(nameof(SyncDue), new SyncDue(), CheckInterval);
             Timers.StartPeriodicTimer(nameof(PruneDue), new PruneDue(), PruneInterval);
         }
 
@@ -175,9 +181,21 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             Sync(link.Key, pullBack: false);
         }
 
-        foreach (var links in _links.Keys.Where(link => connected.Contains(link.Peer)).GroupBy(link => link.CircleId).Select(g => g.ToList()).ToList())
+        foreach (var link in _backlogs)
         {
-            Sync(links[_services.Random.Next(links.Count)], pullBack: false);
+            Sync(link, pullBack: false);
+        }
+
+        _backlogs.Clear();
+        foreach (var circle in _links.Keys.GroupBy(link => link.CircleId))
+        {
+            var links = circle.Where(link => connected.Contains(link.Peer)).ToList();
+            var checks = _checksSinceSync[circle.Key] = _checksSinceSync.GetValueOrDefault(circle.Key) + 1;
+            if (links.Count > 0 && checks * CheckInterval >= (links.Count == circle.Count() ? CircleLimits.SyncInterval : CircleLimits.PartialSyncInterval))
+            {
+                _checksSinceSync.Remove(circle.Key);
+                Sync(links[_services.Random.Next(links.Count)], pullBack: false);
+            }
         }
 
         PublishProfile();
@@ -238,8 +256,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         else
         {
             _log.Debug("Failed to sync a circle with {0}: {1}", completed.Link.Peer, completed.Error);
-            Timers.StartSingleTimer(completed.Link, new SyncRequested(completed.Link, PullBack: false), state.Backoff);
-            state.Backoff = state.Backoff * 2 < MaxBackoff ? state.Backoff * 2 : MaxBackoff;
+            var (network, peer) = (_services.Network, completed.Link.Peer);
+            var max = network.ConnectedPeers.Contains(peer) || network.LimitedPeers.Contains(peer) ? MaxBackoff : CircleLimits.MaxRedialDelay;
+            var delay = state.Backoff < max ? state.Backoff : max;
+            Timers.StartSingleTimer(completed.Link, new SyncRequested(completed.Link, PullBack: false), delay);
+            state.Backoff = delay * 2;
         }
     }
 
@@ -295,6 +316,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private sealed record SyncRequested(Link Link, bool PullBack);
 
     private sealed record SyncCompleted(Link Link, bool PullBack, string? Error);
+
+    private sealed record PortionPulled(Link Link);
 
     private sealed record SyncDue;
 

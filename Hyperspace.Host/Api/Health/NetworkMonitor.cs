@@ -4,6 +4,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Host.Api.Health;
 
@@ -24,6 +25,9 @@ internal sealed class NetworkMonitor(
 )
 {
     private readonly long _startedAt = time.GetTimestamp();
+
+    /// <summary>The byte counters and the budget for background traffic.</summary>
+    public TrafficMeter Traffic => network.Traffic;
 
     /// <summary>Returns the current state.</summary>
     public NetworkSnapshot GetSnapshot()

@@ -44,6 +44,7 @@ internal sealed class PeerDiagnosis(
                 // List a check as performed only if it had data to evaluate.
                 .. clocks.Count == 0 ? [] : (string[])["clock"],
                 .. ConnectivityFindings.ListPassed(state).Union(options.Bootstrap.Count == 0 ? [] : ["bootstrap"]),
+                .. monitor.Traffic.Budget.State.BytesPerDay is null ? [] : (string[])["traffic"],
                 .. options.Chains.Count == 0 ? [] : (string[])["chain"],
             ],
             [
@@ -53,6 +54,7 @@ internal sealed class PeerDiagnosis(
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
                 .. ConnectivityFindings.Check(state),
+                NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
                 .. await servers,
                 .. await chains,
             ]

@@ -13,6 +13,7 @@ using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Hosting;
 using Dto = Hyperspace.Client.Api;
 
@@ -87,7 +88,20 @@ internal sealed class NodeMethods(
             Environment.WorkingSet,
             Environment.ProcessId,
             LongRunningWork.List(system),
-            ToStatus(state)
+            ToStatus(state),
+            ToStatus(monitor.Traffic)
+        );
+    }
+
+    private static Dto.TrafficStatus ToStatus(TrafficMeter meter)
+    {
+        var budget = meter.Budget.State;
+        var protocols = meter.Accounts.Select(account => new Dto.ProtocolTraffic(account.Label, account.Sent, account.Received));
+        return new(
+            [.. protocols.Where(p => p.Sent + p.Received > 0).OrderByDescending(p => p.Sent + p.Received)],
+            budget.Spent,
+            budget.BytesPerDay,
+            budget.IsServingPaused
         );
     }
 

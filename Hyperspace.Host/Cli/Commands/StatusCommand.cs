@@ -117,6 +117,15 @@ internal static class StatusCommand
             info["more peers"] = $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)";
         }
 
+        if (info["traffic"].Deserialize<TrafficStatus>(ApiJson.Options) is { } traffic)
+        {
+            info.AsObject().Remove("traffic");
+            foreach (var (name, text) in NetworkText.DescribeTraffic(traffic))
+            {
+                info[name] = text;
+            }
+        }
+
         Print.Fields(new JsonObject(info.AsObject().OrderBy(field => GetRank(field.Key)).Select(f => KeyValuePair.Create(f.Key, f.Value?.DeepClone()))));
 
         int GetRank(string name) =>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -52,6 +53,21 @@ internal static class NetworkText
     /// <summary>Describes the path and round-trip time of an item of <c>node.peers</c>.</summary>
     public static string DescribeConnection(JsonNode peer) =>
         $"{DescribePath(peer)}, {((double?)peer["latencyMs"] is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.#} ms") : "no response")}";
+
+    /// <summary>Returns the rows that describe the traffic: the total, the cap and each protocol.</summary>
+    public static IEnumerable<(string Name, string Text)> DescribeTraffic(TrafficStatus traffic)
+    {
+        var cap = traffic.MaxBytesPerDay is { } max ? $"capped at {ByteSize.Format(max)} per day" : "no cap";
+        var reached = traffic.CapReached ? "; the cap is reached, so background work for strangers is paused (raise --max-traffic, or wait)" : "";
+        return
+        [
+            ("traffic", Describe(traffic.Protocols.Sum(p => p.Sent), traffic.Protocols.Sum(p => p.Received))),
+            .. traffic.Protocols.Select(p => ($"  {p.Protocol}", Describe(p.Sent, p.Received))),
+            ("background", $"{ByteSize.Format(traffic.BackgroundBytes)} since the start, {cap}{reached}"),
+        ];
+
+        static string Describe(long sent, long received) => $"{ByteSize.Format(sent)} sent, {ByteSize.Format(received)} received";
+    }
 
     private static bool IsOffline(NetworkStatus network) =>
         network.Steps.Any(step => step is { Step: "dns" or "bootstrap", Ok: false }) && !network.Steps.Any(step => step is { Step: "bootstrap", Ok: true });

@@ -91,6 +91,12 @@ internal sealed class StartOptions
         Description = "Do not ask the router to forward a port to this peer (default: ask with PCP, NAT-PMP and UPnP, unless the network is off).",
     };
 
+    private readonly Option<string?> _maxTraffic = new("--max-traffic")
+    {
+        Description =
+            "The cap on background traffic per day, sent and received, such as 50MB or 2GB, or 'unlimited'. Searches, calls, payments and circles are never "
+            + "blocked (default: 50MB, 5GB while publicly reachable, unlimited outside the public network). [env: HYPERSPACE_MAX_TRAFFIC]",
+    };
     private readonly Option<string?> _maxCredit = new("--max-credit")
     {
         Description = "The maximum credit, in USDC, for each circle member or trusted peer (default: 10). [env: HYPERSPACE_MAX_CREDIT]",
@@ -179,6 +185,7 @@ internal sealed class StartOptions
             _relay,
             _mdns,
             _noPortMapping,
+            _maxTraffic,
             _relayLimits.Budget,
             _relayLimits.Reservations,
             _relayLimits.ReservationsPerIp,
@@ -233,6 +240,7 @@ internal sealed class StartOptions
             Relays = ParseAddressesWithPeerIds(Settings.Resolve(parsed, _relay, "RELAY", "")),
             RelayService = _relayLimits.Read(parsed),
             RelayBudget = _relayLimits.ReadBudget(parsed),
+            MaxTraffic = ParseTraffic(Settings.Resolve(parsed, _maxTraffic, "MAX_TRAFFIC", "")),
             Mdns = Settings.GetFlag(parsed, _mdns),
             PortMapping = !Settings.IsSet(parsed, _noPortMapping),
             Pay = _pay.Read(parsed),
@@ -295,6 +303,12 @@ internal sealed class StartOptions
         setting.Text.Length == 0 ? null
         : int.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var megabytes) ? megabytes * Megabyte
         : throw CommandException.Usage($"{setting.Source}: invalid size '{setting.Text}'. Specify a whole number of megabytes, such as 500.");
+
+    private static long? ParseTraffic((string Text, string Source) setting) =>
+        setting.Text.Length == 0 ? null
+        : setting.Text.Equals("unlimited", StringComparison.OrdinalIgnoreCase) ? long.MaxValue
+        : ByteSize.Parse(setting.Text)
+            ?? throw CommandException.Usage($"{setting.Source}: invalid size '{setting.Text}'. Specify a size per day, such as 50MB or 2GB, or unlimited.");
 
     private static PeerProfile ParseProfile((string Text, string Source) setting) =>
         setting.Text.ToLowerInvariant() switch

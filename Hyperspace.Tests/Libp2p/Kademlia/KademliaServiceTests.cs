@@ -338,6 +338,22 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Client_does_not_contact_its_routing_table_before_a_refresh_is_due()
+    {
+        var (server, _) = Start(1);
+        var (client, dht) = Start(2, KademliaMode.Client);
+        await client.DialAsync(server.ListenAddresses[0].WithPeer(server.LocalPeer));
+        await Eventually.TrueAsync(() => dht.Refreshes > 0);
+        var opened = client.OpenedStreamCount;
+
+        await AdvanceAsync(KademliaLimits.UnsettledRefreshInterval / 2);
+        Assert.Equal((opened, 1), (client.OpenedStreamCount, dht.RoutingTableSize));
+
+        await AdvanceAsync(KademliaLimits.UnsettledRefreshInterval / 2);
+        await Eventually.TrueAsync(() => client.OpenedStreamCount > opened);
+    }
+
+    [Fact]
     public async Task Routing_table_store_failures_are_tolerated_and_an_empty_table_is_not_saved()
     {
         var broken = new MemoryTableStore { Broken = true };

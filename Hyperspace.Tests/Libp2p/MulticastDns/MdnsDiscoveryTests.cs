@@ -41,7 +41,7 @@ public class MdnsDiscoveryTests
     public async Task Discovery_follows_an_interface_that_comes_and_goes()
     {
         IReadOnlyList<MdnsInterface> interfaces = [];
-        var options = Multicast.OnLoopback() with { QueryInterval = TimeSpan.FromDays(1) };
+        var options = Multicast.OnLoopback() with { QueryInterval = TimeSpan.FromDays(1), InterfaceCheckInterval = TimeSpan.FromDays(1) };
         await using var first = await TestSwitch.StartAsync();
         await using var second = await TestSwitch.StartAsync();
         await using var one = MdnsDiscovery.Start(first.Switch, options with { GetInterfaces = () => Volatile.Read(ref interfaces) });

@@ -33,6 +33,7 @@ internal static class Multicast
             Port = port,
             LoopbackOnly = true,
             QueryInterval = TimeSpan.FromSeconds(1),
+            InterfaceCheckInterval = TimeSpan.FromSeconds(1),
         };
     }
 }

@@ -66,6 +66,13 @@ public sealed class RendezvousPlannerTests
     }
 
     [Fact]
+    public void Only_an_unchanged_announcement_is_a_renewal()
+    {
+        var jobs = Run(Satisfied, 800).Concat(Run(Satisfied with { Addresses = [Office] }, 2));
+        Assert.Equal([false, true, false], jobs.Select(entry => entry.Job).OfType<RendezvousJob.Announce>().Select(job => job.IsRenewal));
+    }
+
+    [Fact]
     public void Changed_address_is_announced_immediately_and_a_flapping_one_once_a_minute()
     {
         Run(Online, 30);

@@ -262,6 +262,17 @@ public class YamuxSessionTests
     }
 
     [Fact]
+    public void Incoming_ping_postpones_the_keep_alive()
+    {
+        var silence = TimeSpan.FromSeconds(165);
+        Receive(YamuxType.Ping, YamuxFlags.Syn, 0, 7, now: TimeSpan.FromSeconds(150));
+        _listener.Tick(TimeSpan.FromSeconds(314), silence);
+        Assert.Equal(YamuxFlags.Ack, Assert.Single(_host.Frames).Flags);
+        _listener.Tick(TimeSpan.FromSeconds(315), silence);
+        Assert.Equal((YamuxType.Ping, YamuxFlags.Syn), (_host.Frames[^1].Type, _host.Frames[^1].Flags));
+    }
+
+    [Fact]
     public void Ping_does_not_time_out_while_other_data_arrives()
     {
         var remote = new RecordingHost();

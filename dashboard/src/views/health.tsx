@@ -1,5 +1,5 @@
 import { useQuery } from '../data'
-import { duration, number } from '../format'
+import { bytes, duration, number } from '../format'
 import { QueryResult, Bar, Card, Status } from '../components'
 import { peer } from '../peer'
 
@@ -77,6 +77,38 @@ export function Health() {
           </QueryResult>
         </Card>
       </div>
+      <Card title="Traffic since the start">
+        <QueryResult of={info}>
+          {({ traffic }) => (
+            <>
+              <p class={traffic.capReached ? '' : 'muted'}>
+                Background traffic: {bytes(traffic.backgroundBytes)}, {traffic.maxBytesPerDay ? `capped at ${bytes(traffic.maxBytesPerDay)} per day` : 'no cap'}.
+                {traffic.capReached && ' The cap is reached, so background work for strangers is paused. Raise --max-traffic, or wait.'}
+              </p>
+              {traffic.protocols.length > 0 && (
+                <table>
+                  <thead>
+                    <tr>
+                      <th>Protocol</th>
+                      <th class="number">Sent</th>
+                      <th class="number">Received</th>
+                    </tr>
+                  </thead>
+                  <tbody>
+                    {traffic.protocols.map(row => (
+                      <tr key={row.protocol}>
+                        <td>{row.protocol}</td>
+                        <td class="number">{bytes(row.sent)}</td>
+                        <td class="number">{bytes(row.received)}</td>
+                      </tr>
+                    ))}
+                  </tbody>
+                </table>
+              )}
+            </>
+          )}
+        </QueryResult>
+      </Card>
     </>
   )
 }

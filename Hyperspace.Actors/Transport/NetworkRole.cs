@@ -1,0 +1,39 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Libp2p.AutoNat;
+using Hyperspace.Libp2p.Relay;
+
+namespace Hyperspace.Actors.Transport;
+
+/// <summary>The share of the network's work that this peer takes on. This type does no I/O.</summary>
+/// <param name="ServesDht">Whether this peer is a DHT server, and thereby an index peer, while its traffic cap allows it.</param>
+/// <param name="HasClientLimits">Whether this peer keeps only 16 to 32 connections.</param>
+/// <param name="MaxTraffic">The cap on background bytes per day, or null if there is none.</param>
+internal readonly record struct NetworkRole(bool ServesDht, bool HasClientLimits, long? MaxTraffic)
+{
+    /// <summary>Returns the role for a configuration and the state of the network.</summary>
+    /// <param name="options">The configuration.</param>
+    /// <param name="ipv4">The reachability over IPv4.</param>
+    /// <param name="ipv6">The reachability over IPv6.</param>
+    /// <param name="isCutOff">Whether the public DHT is unreachable and all connections are local, so that the local peers form a network of their own.</param>
+    public static NetworkRole Select(PeerOptions options, Reachability ipv4, Reachability ipv6, bool isCutOff)
+    {
+        var isLight = options.Profile == PeerProfile.Light;
+        if (!options.JoinsNetwork)
+        {
+            return new NetworkRole(!isLight, isLight, options.MaxTraffic is long.MaxValue ? null : options.MaxTraffic);
+        }
+
+        // Many peers have no IPv6, so a peer that is closed over IPv4 would be a server that they cannot dial.
+        var isPublic = !isLight && (ipv4 == Reachability.Public || (ipv6 == Reachability.Public && ipv4 == Reachability.Unknown));
+        var isServer = isPublic || options.Profile == PeerProfile.Relay;
+
+        // A relayed byte is received and sent.
+        var cap = options.MaxTraffic
+            ?? (isServer ? TransportLimits.ServerTraffic + (2 * (options.RelayBudget ?? RelayServiceLimits.DailyBudget)) : TransportLimits.ClientTraffic);
+        return new NetworkRole(
+            !isLight && options.Network == NetworkMode.Public && (isPublic || isCutOff),
+            !isServer,
+            cap == long.MaxValue || (isCutOff && options.MaxTraffic is null) ? null : cap
+        );
+    }
+}

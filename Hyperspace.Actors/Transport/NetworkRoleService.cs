@@ -1,0 +1,46 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Libp2p.Kademlia;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Switch;
+using Microsoft.Extensions.Hosting;
+
+namespace Hyperspace.Actors.Transport;
+
+/// <summary>Applies this peer's <see cref="NetworkRole"/> to the DHT, the connection limits and the traffic cap whenever it changes.</summary>
+internal sealed class NetworkRoleService(Libp2pSwitch network, NetworkProtocols protocols, PeerOptions options, TimeProvider time) : IHostedService, IDisposable
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private ITimer? _checks;
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        Apply();
+        if (options.JoinsNetwork || options.MaxTraffic is not null)
+        {
+            _checks = time.CreateTimer(_ => Apply(), null, CheckInterval, CheckInterval);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => _checks?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+
+    public void Dispose() => _checks?.Dispose();
+
+    private void Apply()
+    {
+        lock (_gate)
+        {
+            var autoNat = protocols.Reachability.AutoNat;
+            var isCutOff =
+                network.Connectivity.Find(ConnectivityStep.Bootstrap) is { Succeeded: false }
+                && network.Connections.All(connection => network.GetDistance(connection.Peer) != AddressScope.Public);
+            var role = NetworkRole.Select(options, autoNat.IPv4, autoNat.IPv6, isCutOff);
+            network.HasClientLimits = role.HasClientLimits;
+            network.Traffic.Budget.SetCap(role.MaxTraffic);
+            protocols.Routing.Mode = role.ServesDht && !network.Traffic.Budget.State.IsServingPaused ? KademliaMode.Server : KademliaMode.Client;
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Traffic;
+
+namespace Hyperspace.Actors.Transport;
+
+/// <summary>Classifies this peer's RPC methods and gossip topics for the traffic meter and <c>--max-traffic</c>.</summary>
+internal static class TrafficPolicy
+{
+    private const string TopicPrefix = "hyperspace/";
+
+    private static readonly (string Prefix, string Label)[] TopicLabels =
+    [
+        .. from family in (string[])["capabilities", "trajectories", "settlements", "reputation", "matrix", "crdt", "tasks"]
+        select (TopicPrefix + family, "gossip/" + family),
+    ];
+
+    /// <summary>
+    /// Returns the kind of an RPC's traffic. Calls, payments, circles and all traffic with trusted peers are exempt. So are the requests that only precede a
+    /// call or serve a local recall. Every other method is background traffic.
+    /// </summary>
+    public static TrafficKind GetKind(IPeerDirectory? directory, PeerId peer, string method, bool isInbound) =>
+        method.AsSpan(0, Math.Max(0, method.IndexOf('.', StringComparison.Ordinal))) switch
+        {
+            "tool" or "channel" or "task" => TrafficKind.Call,
+            "circle" or "capabilities" or "settlement" => TrafficKind.Exempt,
+            _ when !isInbound && method == Contracts.RpcMethods.MemoryRecall => TrafficKind.Exempt,
+            _ when directory?.IsTrusted(peer.ToString()) == true => TrafficKind.Exempt,
+            _ => isInbound ? TrafficKind.Served : TrafficKind.Own,
+        };
+
+    /// <summary>Returns the label of a topic's family. Remote peers choose topic names, so unknown topics share one label.</summary>
+    public static string GetTopicLabel(string topic)
+    {
+        foreach (var (prefix, label) in TopicLabels)
+        {
+            if (topic.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                return label;
+            }
+        }
+
+        return "gossip/other";
+    }
+}
