@@ -5,6 +5,7 @@ using Hyperspace.Benchmarks.Churn;
 using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Dashboard;
+using Hyperspace.Benchmarks.Distance;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Benchmarks.Libp2p;
@@ -125,6 +126,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     loop,
     CompareCommand.Create(json, seconds),
     SpeedCommand.Create(json),
+    DistanceCommand.Create(json),
     ProfileCommand.Create(json),
     libp2p,
     payments,
