@@ -25,7 +25,6 @@ using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts;
-using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -50,6 +49,7 @@ public static class PeerExtensions
         services.AddSingleton<PublicTools>();
         services.AddSingleton<ToolHashes>();
         services.AddSingleton<Tools.Discovery.CachedTools>();
+        services.AddSingleton(ProviderIndex.Records).AddSingleton(ProviderIndex.Digests).AddSingleton(ProviderIndex.TermLists);
         services.AddSingleton<Learning.Catalog.LessonCatalog>();
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
@@ -62,20 +62,17 @@ public static class PeerExtensions
         services.AddTrust();
         services.AddSingleton(Ratings.IndexKind);
         services.AddSingleton(SettlementRecords.IndexKind);
-        services.AddNetwork(
-            time => new Dictionary<string, IRecordValidator> { [CapabilityRecordValidator.Namespace] = new CapabilityRecordValidator(time) },
-            time => new Dictionary<string, TopicValidator>
-            {
-                [Topics.Capabilities] = CapabilityGossip.Topic.CreateValidator(time),
-                [Topics.TrajectoriesPrefix] = TrajectoryTopicValidator.Topic.CreateValidator(time),
-                [Topics.Reputation] = Ratings.Topic.CreateValidator(time),
-                [Topics.MatrixFeedback] = MatrixGossip.Topic.CreateValidator(time),
-                [Topics.MatrixModel] = MatrixGossip.Topic.CreateValidator(time),
-                [Topics.Memory] = ReplicaAnnouncements.Topic.CreateValidator(time),
-                [Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time),
-                [Topics.Settlements] = SettlementRecords.Topic.CreateValidator(time),
-            }
-        );
+        services.AddNetwork(time => new Dictionary<string, TopicValidator>
+        {
+            [Topics.CapabilitiesPrefix] = CapabilityDigests.Topic.CreateValidator(time),
+            [Topics.TrajectoriesPrefix] = TrajectoryTopicValidator.Topic.CreateValidator(time),
+            [Topics.Reputation] = Ratings.Topic.CreateValidator(time),
+            [Topics.MatrixFeedback] = MatrixGossip.Topic.CreateValidator(time),
+            [Topics.MatrixModel] = MatrixGossip.Topic.CreateValidator(time),
+            [Topics.Memory] = ReplicaAnnouncements.Topic.CreateValidator(time),
+            [Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time),
+            [Topics.Settlements] = SettlementRecords.Topic.CreateValidator(time),
+        });
         services.AddSharedLog();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder

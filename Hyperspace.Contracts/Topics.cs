@@ -3,8 +3,8 @@ namespace Hyperspace.Contracts;
 /// <summary>The gossip topic names that all peers use.</summary>
 public static class Topics
 {
-    /// <summary>The parent of all gossip topics on which peers advertise their capabilities. New peers subscribe to this topic.</summary>
-    public const string Capabilities = "hyperspace/capabilities";
+    /// <summary>The prefix of the topics on which providers announce changes of their capabilities. Only a provider's users subscribe.</summary>
+    public const string CapabilitiesPrefix = "hyperspace/capabilities/";
 
     /// <summary>The prefix of the trajectory topics.</summary>
     public const string TrajectoriesPrefix = "hyperspace/trajectories/";
@@ -36,7 +36,7 @@ public static class Topics
     public static string Tasks(string taskType) => TasksPrefix + taskType;
 
     /// <summary>Returns the capability topic of a peer.</summary>
-    public static string CapabilitiesFor(string peerId) => $"{Capabilities}/{peerId}";
+    public static string CapabilitiesFor(string peerId) => CapabilitiesPrefix + peerId;
 
     /// <summary>Returns the trajectory topic of a task type.</summary>
     public static string Trajectories(string taskType) => TrajectoriesPrefix + taskType;
@@ -53,6 +53,12 @@ public static class EnvelopeTypes
 {
     /// <summary>The type name of a signed message (envelope) that contains a <c>CapabilityRecord</c>.</summary>
     public const string Capabilities = "hyperspace.capabilities";
+
+    /// <summary>The envelope type for a <c>CapabilityDigest</c> payload.</summary>
+    public const string CapabilityDigest = "hyperspace.capability-digest";
+
+    /// <summary>The envelope type for a <c>CapabilityTerms</c> payload.</summary>
+    public const string CapabilityTerms = "hyperspace.capability-terms";
 
     /// <summary>The envelope type for a <c>Trajectory</c> payload.</summary>
     public const string Trajectory = "hyperspace.trajectory";
@@ -160,8 +166,11 @@ public static class RpcMethods
     /// <summary>Closes a payment channel. Unary: <c>CloseChannel</c> → <c>ChannelReply</c>.</summary>
     public const string ChannelClose = "channel.close";
 
-    /// <summary>Returns a peer's capabilities. Unary: empty → <c>Envelope</c> that contains a <c>CapabilityRecord</c>.</summary>
+    /// <summary>Returns a peer's capabilities. Unary: <c>CapabilityRequest</c> → <c>Envelope</c> with a <c>CapabilityRecord</c>, or empty.</summary>
     public const string CapabilitiesGet = "capabilities.get";
+
+    /// <summary>Notifies a follower of a changed capability record. Unary: <c>Envelope</c> with a <c>CapabilityDigest</c> → empty.</summary>
+    public const string CapabilitiesChanged = "capabilities.changed";
 
     /// <summary>Returns the card of an announced A2A agent. Unary: <c>AgentCardRequest</c> → <c>AgentCardReply</c>.</summary>
     public const string CapabilitiesCard = "capabilities.card";

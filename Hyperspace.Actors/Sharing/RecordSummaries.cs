@@ -41,6 +41,8 @@ internal static class RecordSummaries
                 : [new(SharedKinds.Note, "Encrypted note, which the recipient cannot read")],
             EnvelopeTypes.MemoryForget or EnvelopeTypes.MemoryReplace => [new(SharedKinds.Retraction, "Deletion or replacement of notes")],
             EnvelopeTypes.Capabilities => [DescribeTools(CapabilityRecord.Parser.ParseFrom(payload))],
+            EnvelopeTypes.CapabilityDigest => [new(SharedKinds.Sync, "Digest that renews or announces this peer's tool descriptions")],
+            EnvelopeTypes.CapabilityTerms => [new(SharedKinds.Sync, "Hashes of the words in the descriptions of this peer's public tools")],
             EnvelopeTypes.MatrixVotes => [.. MatrixVotes.Parser.ParseFrom(payload).Votes.Select(DescribeVote)],
             EnvelopeTypes.MatrixDelta => [new(SharedKinds.Vote, "Success and failure counts of tools")],
             EnvelopeTypes.Rating => [DescribeRating(Rating.Parser.ParseFrom(payload))],

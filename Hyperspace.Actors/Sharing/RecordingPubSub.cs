@@ -6,8 +6,6 @@ namespace Hyperspace.Actors.Sharing;
 /// <summary>Adds published gossip messages and subscriptions to the <see cref="SharedLog"/>. Every neighbor learns the topic of a subscription.</summary>
 internal sealed class RecordingPubSub(IPubSub inner, SharedLog log) : IPubSub
 {
-    private volatile byte[] _lastCapabilities = [];
-
     public IReadOnlyCollection<string> Topics => inner.Topics;
 
     public PubSubCounters Counters => inner.Counters;
@@ -25,7 +23,7 @@ internal sealed class RecordingPubSub(IPubSub inner, SharedLog log) : IPubSub
         var route = new Route(Medium.Gossip, topic, Recipient.Public);
 
         // An idle peer repeats these announcements, which must not cause frequent disk writes.
-        if (topic == Contracts.Topics.Memory || IsRepeatedCapabilityRecord(topic, data.Span))
+        if (topic == Contracts.Topics.Memory)
         {
             log.Count(route);
         }
@@ -46,16 +44,4 @@ internal sealed class RecordingPubSub(IPubSub inner, SharedLog log) : IPubSub
     public IReadOnlyDictionary<string, int> GetRemoteTopics(string prefix) => inner.GetRemoteTopics(prefix);
 
     public IReadOnlyCollection<PeerId> GetMesh(string topic) => inner.GetMesh(topic);
-
-    private bool IsRepeatedCapabilityRecord(string topic, ReadOnlySpan<byte> data)
-    {
-        if (!topic.StartsWith(Contracts.Topics.Capabilities, StringComparison.Ordinal))
-        {
-            return false;
-        }
-
-        var isRepeated = data.SequenceEqual(_lastCapabilities);
-        _lastCapabilities = isRepeated ? _lastCapabilities : data.ToArray();
-        return isRepeated;
-    }
 }

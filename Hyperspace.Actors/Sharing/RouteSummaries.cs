@@ -12,10 +12,6 @@ internal static class RouteSummaries
         route.Medium switch
         {
             Medium.Gossip when route.Name == Topics.Memory => new(SharedKinds.Sync, "Announcement that this peer stores note replicas"),
-            Medium.Gossip when route.Name.StartsWith(Topics.Capabilities, StringComparison.Ordinal) => new(
-                SharedKinds.Sync,
-                "Repeated announcement of this peer's public tools"
-            ),
             Medium.Gossip => Summary.FromContent(SharedKinds.Message, $"Messages on {route.Name}, {Unlisted}"),
             Medium.Subscription when route.Name.StartsWith(MessageSummaries.ReservedTopics, StringComparison.Ordinal) => Summary.FromNames(
                 SharedKinds.Subscription,
@@ -24,9 +20,9 @@ internal static class RouteSummaries
             Medium.Subscription => Summary.FromContent(SharedKinds.Subscription, route.Name),
             Medium.Circle or Medium.Index => new(SharedKinds.Record, $"Records of type {route.Name}, {Unlisted}"),
             Medium.DhtValue => new(SharedKinds.Record, $"DHT records, {Unlisted}"),
-            Medium.DhtProvide => new(SharedKinds.Sync, "DHT announcement of the hash of a public tool's name or tag", route.Name),
-            Medium.DhtSearch => new(SharedKinds.Search, "DHT search for tools by hash", route.Name),
-            Medium.DhtLookup => new(SharedKinds.Sync, "DHT lookup of a peer's addresses or tools"),
+            Medium.DhtProvide => new(SharedKinds.Sync, "DHT announcement of a hash", route.Name),
+            Medium.DhtSearch => new(SharedKinds.Search, "DHT search for the providers of a hash", route.Name),
+            Medium.DhtLookup => new(SharedKinds.Sync, "DHT lookup of a peer's addresses"),
             Medium.Request => DescribeRequest(route.Name),
             Medium.Response when route.Name is RpcMethods.ToolInvoke or RpcMethods.ToolStream => new(SharedKinds.Result, $"Tool results, {Unlisted}"),
             Medium.Response => new(SharedKinds.Sync, $"Response to {route.Name}"),

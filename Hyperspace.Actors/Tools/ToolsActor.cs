@@ -23,6 +23,7 @@ internal sealed class ToolsActor : HandlerActor
         Receive<ToolCommands.Stream>(stream => StartCall((id, replyTo) => ToolStreamCall.Create(services, stream, id, replyTo), stream.Timeout));
         Receive<Terminated>(_ => _inFlightCalls--);
         Receive<ToolCommands.Discover>(discovery.Forward);
+        Receive<ToolCommands.LoadProviders>(discovery.Forward);
         Receive<ToolCommands.GetAgentCard>(get => cards.FindAsync(get.ToolId).PipeTo(Sender, success: reply => reply.ToMessage()));
         ReceiveAny(registry.Forward);
     }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
@@ -13,6 +12,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
@@ -38,7 +38,7 @@ using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.ContentRouting;
+using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.Logging;
 
@@ -52,7 +52,7 @@ public static class ToolsExtensions
     /// <summary>
     /// Registers the actor <see cref="ActorKeys.Tools"/> and serves the RPC methods <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services
     /// <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>
-    /// and <see cref="IContentRouting"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>, and
+    /// and <see cref="IIndex"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>, and
     /// <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="PublicTools"/> and <see cref="ToolHashes"/>. Register
     /// <see cref="ActorKeys.Gossip"/> before calling this method. To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor
     /// beforehand too. The session and channel actors are looked up when needed, so they can be registered later.
@@ -69,7 +69,7 @@ public static class ToolsExtensions
                         resolver.GetService<PeerOptions>(),
                         resolver.GetService<ISwitch>(),
                         resolver.GetService<IRpc>(),
-                        resolver.GetService<IContentRouting>(),
+                        resolver.GetService<IIndex>(),
                         resolver.GetService<HybridClock>(),
                         resolver.GetService<TimeProvider>(),
                         resolver.GetService<ITrust>(),
@@ -104,16 +104,6 @@ public static class ToolsExtensions
         }
     }
 
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeCapabilitiesAsync(
-        InboundToolCalls calls,
-        OwnRecord localRecord,
-        [EnumeratorCancellation] CancellationToken stop
-    )
-    {
-        await calls.WaitUntilReadyAsync(stop).ConfigureAwait(false);
-        yield return localRecord.Current().Bytes;
-    }
-
     private static bool IsPublic(ToolId id, ToolCatalog catalog, CapabilityStore store) =>
         ToolDefinitionValidation.ParseId(id) is var (provider, name)
         && (provider == catalog.Self ? catalog.State.Tools.GetValueOrDefault(name)?.Definition : store.GetAndTouch(provider)?.Record.Find(name))
@@ -138,14 +128,18 @@ public static class ToolsExtensions
     private static void FollowCircles(ICircleRecords circles, PeerServices peer, CapabilityStore store)
     {
         peer.Directory.Changed += store.OnDirectoryChanged;
-        circles.Subscribe(null, [EnvelopeTypes.Capabilities], (envelopes, _) =>
+        circles.Subscribe(null, [EnvelopeTypes.Capabilities, EnvelopeTypes.CapabilityDigest], (envelopes, _) =>
         {
             foreach (var envelope in envelopes.Where(envelope => envelope.Author != peer.Identity.PeerId))
             {
                 if (CapabilityRecords.Read(envelope, out string _) is { } record)
                 {
                     peer.Switch.AddAddresses(record.Peer, record.Addresses);
-                    store.AddCircleRecord(record, envelope.Audience, envelope.Time);
+                    store.AddCircleRecord(record, envelope.Audience);
+                }
+                else if (CapabilityDigests.Read(envelope) is { } digest)
+                {
+                    store.AddCircleDigest(digest, envelope.Audience);
                 }
             }
 
@@ -183,14 +177,18 @@ public static class ToolsExtensions
         var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.GetLocalTools() };
         PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
-        var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId, peer.Time);
+        var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId);
         var store = new CapabilityStore(peer.Time, peer.Directory, feed.Others);
         var circles = resolver.GetService<ICircleRecords>();
         FollowCircles(circles, peer, store);
         resolver.GetService<PublicTools>().SetSource(id => IsPublic(new ToolId(id), catalog, store));
         resolver.GetService<ToolHashes>().SetSource(id => HashDefinition(new ToolId(id), catalog, store));
         var fetcher = new CapabilityFetcher(peer, store);
-        var localRecord = new OwnRecord(peer, catalog);
+        var traffic = resolver.GetService<ITrafficBudget>();
+        var follower = new CapabilityFollower(peer, store, fetcher, traffic);
+        store.Removed += follower.OnInvalidated;
+        var followers = new FollowerTable();
+        var localRecord = new OwnRecord(peer, () => catalog.State, () => peer.Switch.ListenAddresses.VisibleFrom(peer.Switch.NetworkScope));
         var cluster = PeerCluster.For(system);
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(PriceQuotes));
@@ -204,14 +202,15 @@ public static class ToolsExtensions
         resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices);
         var outcomes = new ToolResultCache(PaidOutcomes.For(system));
         var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-        var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, callLog, registry, cluster);
+        var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, outcomes, callLog, registry, cluster);
 
         var publisher =
             peer.Options.Profile != PeerProfile.Full
                 ? null
-                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, gossip, circles)), "capability-publisher");
-        var search = new ToolDiscovery(peer, catalog, store, fetcher, matrix);
-        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, store, prices, gossip)), "tool-discovery");
+                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, followers, gossip, circles)), "capability-publisher");
+        var providers = new ProviderSearch(peer, store, fetcher, follower.IsCurrent, traffic, BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(4)));
+        var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix);
+        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices, gossip)), "tool-discovery");
         var projections = new RegistryProjections(catalog, cluster is null ? null : ToolRegistryReadCopy.CreateWriter(system, catalog), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new AgentCardReader(agents))),
@@ -235,7 +234,8 @@ public static class ToolsExtensions
         var streams = new ToolStreamHandler(calls, registry, peer.Time);
         peer.Rpc.Handle(RpcMethods.ToolStream, streams.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, streams.PayAsync);
-        peer.Rpc.Handle(RpcMethods.CapabilitiesGet, (_, stop) => ServeCapabilitiesAsync(calls, localRecord, stop));
+        peer.Rpc.Handle(RpcMethods.CapabilitiesGet, new CapabilityServer(peer, catalog, localRecord, followers).ServeAsync);
+        peer.Rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
         if (peer.Options.Pay is { } pay)
         {

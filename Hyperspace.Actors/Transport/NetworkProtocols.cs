@@ -3,7 +3,6 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Libp2p.Ping;
@@ -24,14 +23,10 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     : IAsyncDisposable
 {
     /// <summary>
-    /// The validators for DHT records (keyed by namespace) and gossip messages (keyed by topic prefix). Every peer in the network must apply the same
-    /// validators. Gossip from a blocked author is ignored.
+    /// The validators for gossip messages, keyed by topic prefix. Every peer in the network must apply the same validators. Gossip from a blocked author is
+    /// ignored.
     /// </summary>
-    public sealed record Validators(
-        IReadOnlyDictionary<string, IRecordValidator> Records,
-        IReadOnlyDictionary<string, TopicValidator> Topics,
-        Func<PeerId, bool> IsBlocked
-    );
+    public sealed record Validators(IReadOnlyDictionary<string, TopicValidator> Topics, Func<PeerId, bool> IsBlocked);
 
     // Trace only tool calls. Synchronization traffic would flood the trace collector.
     private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
@@ -82,7 +77,6 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         {
             ProtocolId = options.KadProtocol,
             Mode = options.Profile == PeerProfile.Light || options.JoinsNetwork ? KademliaMode.Client : KademliaMode.Server,
-            Validators = validators.Records,
         };
         var table = new RoutingTableFile(options.DataDirectory, options.JoinsNetwork ? RoutingTableFile.NetworkFileName : RoutingTableFile.FileName);
         var handlersRegistered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

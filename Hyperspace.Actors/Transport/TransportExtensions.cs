@@ -30,13 +30,8 @@ public static class TransportExtensions
     /// after them.
     /// </summary>
     /// <param name="services">The peer's service collection.</param>
-    /// <param name="records">Creates the DHT record validators, keyed by namespace.</param>
     /// <param name="topics">Creates the gossip validators, keyed by topic prefix.</param>
-    public static IServiceCollection AddNetwork(
-        this IServiceCollection services,
-        Func<TimeProvider, IReadOnlyDictionary<string, IRecordValidator>> records,
-        Func<TimeProvider, IReadOnlyDictionary<string, TopicValidator>> topics
-    )
+    public static IServiceCollection AddNetwork(this IServiceCollection services, Func<TimeProvider, IReadOnlyDictionary<string, TopicValidator>> topics)
     {
         services.AddSingleton(s => new Libp2pSwitch(
             LightNetwork.ApplyConnectionLimits(
@@ -72,7 +67,7 @@ public static class TransportExtensions
                 s.GetRequiredService<PeerOptions>(),
                 s.GetRequiredService<PeerIdentity>(),
                 s.GetService<IPeerDirectory>(),
-                new NetworkProtocols.Validators(records(time), topics(time), CreateBlockCheck(s)),
+                new NetworkProtocols.Validators(topics(time), CreateBlockCheck(s)),
                 time,
                 s.GetRequiredService<ILoggerFactory>()
             );

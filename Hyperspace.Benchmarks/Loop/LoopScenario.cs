@@ -19,7 +19,7 @@ internal static class LoopScenario
     private const int PaidCallsPerCaller = 100;
 
     /// <summary>The names of the parts that can be measured individually. Startup time is always measured.</summary>
-    public static readonly IReadOnlyList<string> PartNames = [Idle, "calls", "sessions", Gossip, "capabilities"];
+    public static readonly IReadOnlyList<string> PartNames = [Idle, "calls", "sessions", Gossip];
 
     public static async Task<FigureReport> RunAsync(TimeSpan duration, Action<string> progress, CancellationToken cancellationToken)
     {
@@ -90,11 +90,6 @@ internal static class LoopScenario
             {
                 using var pair = await GossipFigures.SubscribeAsync(provider, caller, cancellationToken);
                 figures.AddRange((await GossipFigures.MeasureAsync([pair], cancellationToken))[0]);
-            }
-
-            if (BeginPart("capabilities"))
-            {
-                figures.AddRange(await CapabilityFigures.MeasureReceiveAsync(caller, cancellationToken));
             }
 
             return figures;

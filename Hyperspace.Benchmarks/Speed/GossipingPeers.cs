@@ -12,9 +12,6 @@ internal sealed class GossipingPeers : IAsyncDisposable
 {
     private readonly List<(Libp2pSwitch Network, GossipSubService Gossip, KeyPair Keys)> _peers = [];
 
-    /// <summary>The gossip service of the peer with the given index.</summary>
-    public GossipSubService this[int i] => _peers[i].Gossip;
-
     /// <summary>The number of peers that are still connected. A peer closes connections beyond its limit once they are 20 s old.</summary>
     public int ConnectedCount => _peers.Count(peer => peer.Network.ConnectedPeers.Count > 0);
 
@@ -35,7 +32,7 @@ internal sealed class GossipingPeers : IAsyncDisposable
             var network = new Libp2pSwitch(new SwitchOptions { KeyPair = keys });
             var gossip = new GossipSubService(network, keys);
             neighbours._peers.Add((network, gossip, keys));
-            gossip.Subscribe(Topics.Capabilities, _ => { });
+            gossip.Subscribe(Topics.Trajectories(Topics.UntypedTaskType), _ => { });
             await network.StartAsync(cancellationToken);
             await network.DialAsync(Multiaddr.Parse(address), cancellationToken);
         }

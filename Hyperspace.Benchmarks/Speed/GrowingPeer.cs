@@ -34,7 +34,7 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
 
         // This query makes the ledger process the payments now. Otherwise it would process them during the idle measurement.
         await pair.Caller.Api.CallAsync("ledger.balances", cancellationToken: cancellationToken);
-        await CapabilityFigures.WaitUntilIdleAsync(pair.Caller, cancellationToken);
+        await RemoteToolSeeder.WaitUntilIdleAsync(pair.Caller, cancellationToken);
         return subject;
     }
 

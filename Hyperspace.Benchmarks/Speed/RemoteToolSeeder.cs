@@ -1,42 +1,56 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Tools.Discovery;
-using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Scale;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Libp2p.Keys;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Loads a peer with many remote tools by gossiping signed capability records from a neighbor.</summary>
+/// <summary>Loads a peer with many remote tools. Each provider connects, serves its capability record and disconnects.</summary>
 internal static class RemoteToolSeeder
 {
     private const int ToolsPerRecord = 100;
-    private const int BatchSize = 20;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Publishes the given number of tools, and waits until the peer has finished processing them.</summary>
-    /// <exception cref="InvalidOperationException">The peer cannot discover the tools.</exception>
+    /// <summary>Offers the given number of tools, and waits until the peer has finished processing them.</summary>
+    /// <exception cref="TimeoutException">The peer cannot discover the tools.</exception>
     public static async Task SeedAsync(ChildPeer peer, int count, CancellationToken cancellationToken)
     {
-        await using var neighbours = await GossipingPeers.ConnectAsync(peer.Listen, 1, cancellationToken);
-        await CapabilityFigures.WaitUntilAsync(() => neighbours[0].GetSubscribers(Topics.Capabilities).Count > 0, cancellationToken);
-        var tools = ScaleLoad.CreateCapabilities(count).SelectMany(offered => offered.Capabilities).Select(ToToolDefinition).ToList();
-        var records = tools.Chunk(ToolsPerRecord).Select(CreateRecord).ToList();
-
-        // The search index retains only a small quota of strangers' tools.
-        foreach (var record in records)
+        // A peer rejects inbound connections that arrive faster than this rate.
+        using var pace = new PeriodicTimer(TimeSpan.FromSeconds(2.0 / SwitchLimits.InboundUpgradesPerSecond));
+        foreach (var tools in ScaleLoad.CreateCapabilities(count).SelectMany(offered => offered.Capabilities).Select(ToToolDefinition).Chunk(ToolsPerRecord))
         {
-            await TestCircles.TrustAsync(peer.Api, record.Author.ToString());
+            await pace.WaitForNextTickAsync(cancellationToken);
+            await OfferAsync(peer, tools, cancellationToken);
         }
 
-        await CapabilityFigures.PublishAsync(neighbours[0], records.Select(record => record.Bytes), cancellationToken, BatchSize);
-        await CapabilityFigures.WaitUntilIdleAsync(peer, cancellationToken);
-        await VerifyAsync(peer, tools, cancellationToken);
+        await WaitUntilIdleAsync(peer, cancellationToken);
+    }
+
+    /// <summary>Waits until the peer uses almost no CPU time.</summary>
+    /// <exception cref="TimeoutException">The peer stays busy.</exception>
+    public static async Task WaitUntilIdleAsync(ChildPeer peer, CancellationToken cancellationToken)
+    {
+        using var process = Process.GetProcessById(peer.ProcessId);
+        var clock = Stopwatch.StartNew();
+        for (var before = TimeSpan.Zero; process.TotalProcessorTime - before >= PollInterval / 20; process.Refresh())
+        {
+            before = clock.Elapsed < Timeout ? process.TotalProcessorTime : throw new TimeoutException($"The peer was still busy after {Timeout}.");
+            await Task.Delay(PollInterval, cancellationToken);
+        }
     }
 
     private static ToolDefinition ToToolDefinition(Capability capability) =>
@@ -48,24 +62,31 @@ internal static class RemoteToolSeeder
             Amount.MicroUsdc(100)
         );
 
-    private static SignedEnvelope CreateRecord(IReadOnlyList<ToolDefinition> tools)
+    private static async Task OfferAsync(ChildPeer peer, ToolDefinition[] tools, CancellationToken cancellationToken)
     {
-        var author = CapabilityFigures.CreateAuthor();
-        using var keys = author.Keys;
-        var record = CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1);
-        return CapabilityRecords.Seal(author, record, new HybridClock(TimeProvider.System).Next());
-    }
+        using var keys = KeyPair.Generate();
+        var wallet = Secp256k1Wallet.FromPrivateKey(RandomNumberGenerator.GetBytes(32));
+        var author = new PeerIdentity(keys, wallet, IdentityBindings.Create(keys, wallet, DateTimeOffset.UtcNow));
+        var tag = "seed-" + RandomNumberGenerator.GetHexString(8, lowercase: true);
+        tools[0] = tools[0] with { Capabilities = [tag] };
+        var content = CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1);
+        var record = CapabilityRecords.Seal(author, content, new HybridClock(TimeProvider.System).Next());
 
-    private static async Task VerifyAsync(ChildPeer peer, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)
-    {
-        // Check one tool from every tenth record, and the last tool.
-        foreach (var tool in tools.Where((_, i) => i % (10 * ToolsPerRecord) == 0).Append(tools[^1]))
+        // The search index retains only a small quota of strangers' tools.
+        await TestCircles.TrustAsync(peer.Api, keys.PeerId.ToString());
+        await using var network = new Libp2pSwitch(new SwitchOptions { KeyPair = keys });
+        await using var rpc = new RpcService(network);
+        rpc.Handle(RpcMethods.CapabilitiesGet, (_, _) => AsyncEnumerable.Repeat(record.Bytes, 1));
+        await network.StartAsync(cancellationToken);
+        await network.DialAsync(Multiaddr.Parse(peer.Listen), cancellationToken);
+
+        // A search by tag waits for the record, and ranks only the tools with that tag.
+        var (search, clock) = (new JsonObject { ["capabilities"] = new JsonArray(tag), ["limit"] = 1 }, Stopwatch.StartNew());
+        while ((await peer.Api.CallAsync("tool.discover", search.DeepClone().AsObject(), cancellationToken))!.AsArray().Count == 0)
         {
-            var query = new JsonObject { ["query"] = tool.Name, ["timeoutMs"] = 100 };
-            var found = await peer.Api.CallAsync("tool.discover", query, cancellationToken);
-            if (!found!.AsArray().Any(t => t!["name"]!.GetValue<string>() == tool.Name))
+            if (clock.Elapsed > Timeout)
             {
-                throw new InvalidOperationException($"The capability record for {tool.Name} did not arrive.");
+                throw new TimeoutException($"The capability record for {tools[0].Name} did not arrive within {Timeout}.");
             }
         }
     }

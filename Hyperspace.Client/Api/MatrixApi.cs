@@ -5,6 +5,7 @@ namespace Hyperspace.Client.Api;
 /// <summary>
 /// Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for
 /// similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers. The query is not sent.
+/// If nothing fits, waits for the network's index, like tool.discover.
 /// </summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Types">The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.</param>

@@ -55,7 +55,7 @@ public sealed record ToolProvider(string Type, string Configuration);
 /// <param name="Score">
 /// The relevance, from 0 to 1. The score measures how much of the query the tool matches, or how well the tool has served similar queries.
 /// </param>
-/// <param name="Tier">The discovery tier that found the tool: "registry", "circle", "dht" or "gossip".</param>
+/// <param name="Tier">The discovery tier that found the tool: "registry", "circle", "gossip" (cached) or "dht" (fetched by this search).</param>
 public sealed record DiscoveredTool(ToolId Id, ToolDefinition Definition, string PeerId, double Reputation, double Score, string Tier)
 {
     /// <summary>The provider's relation to this peer at the time of the search.</summary>
@@ -203,15 +203,15 @@ public static class ToolCommands
     public sealed record List;
 
     /// <summary>
-    /// Searches for tools in this peer's registry, its circles, the DHT and the records received through gossip. The query is matched locally and is
-    /// never sent. Strangers' tools rank last. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
+    /// Searches for tools in this peer's registry, its circles and the cached records, and in the index if none fits. The query is matched locally and
+    /// is never sent. Strangers' tools rank last. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Query">A natural-language description of the task, or a tool name.</param>
     /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags.</param>
     /// <param name="MinReputation">The minimum reputation of the provider, from 0 to 1. Providers with no negative evidence always pass this filter.</param>
     /// <param name="MaxPrice">The maximum price per call.</param>
     /// <param name="Limit">The maximum number of tools to return.</param>
-    /// <param name="Timeout">The total timeout for all tiers.</param>
+    /// <param name="Timeout">The maximum time to wait for the network.</param>
     public sealed record Discover(string? Query, IReadOnlyList<string> Capabilities, double? MinReputation, Amount? MaxPrice, int Limit, TimeSpan Timeout)
     {
         /// <summary>
@@ -223,6 +223,11 @@ public static class ToolCommands
         /// <summary>The minimum relevance score of the returned tools, from 0 to 1.</summary>
         public double MinScore { get; init; } = DefaultMinScore;
     }
+
+    /// <summary>Loads the records of providers that match a query into the search index. Replies with <see cref="ProvidersLoaded"/>.</summary>
+    /// <param name="Query">A natural-language description of the task.</param>
+    /// <param name="Known">The best known capabilities. If any fits the query, the records are loaded in the background.</param>
+    public sealed record LoadProviders(string Query, IReadOnlyList<Matrix.Capability> Known);
 
     /// <summary>
     /// Calls a local or remote tool, paying from the session's budget if required. Replies with <see cref="InvocationResult"/> or a <see cref="Refusal"/>.
@@ -312,14 +317,18 @@ public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnl
 /// <summary>The tools that this peer offers.</summary>
 public sealed record ToolList(IReadOnlyList<DiscoveredTool> Tools);
 
+/// <summary>The reply to <see cref="ToolCommands.LoadProviders"/>.</summary>
+/// <param name="HasChanged">Whether a record arrived.</param>
+public sealed record ProvidersLoaded(bool HasChanged);
+
 /// <summary>The result of a tool search.</summary>
 /// <param name="Tools">The matching tools, best first.</param>
 /// <param name="Tiers">The statistics for each tier that was searched.</param>
 /// <param name="Reason">The reason that no tools matched and a suggestion for changing the search, or null if tools were found.</param>
 public sealed record DiscoveryResult(IReadOnlyList<DiscoveredTool> Tools, IReadOnlyList<DiscoveryTier> Tiers, string? Reason);
 
-/// <summary>The statistics for one stage of a tool search: the registry, the circles, the DHT or gossip.</summary>
-/// <param name="Name">The tier name: "registry", "circle", "dht" or "gossip".</param>
+/// <summary>The statistics for one stage of a tool search: the registry, the circles, the cache or the index.</summary>
+/// <param name="Name">The tier name: "registry", "circle", "gossip" (cached) or "dht" (fetched by this search).</param>
 /// <param name="Found">The number of tools that this tier found and earlier tiers did not, before filtering.</param>
 /// <param name="Duration">The time spent searching the tier.</param>
 public sealed record DiscoveryTier(string Name, int Found, TimeSpan Duration);

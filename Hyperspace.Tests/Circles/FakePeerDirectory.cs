@@ -17,6 +17,8 @@ internal sealed class FakePeerDirectory(string self = "", PeerRelation others = 
 
     public IReadOnlyList<CircleInfo> Circles { get; private set; } = [];
 
+    public IReadOnlyCollection<string> TrustedPeers => [.. _relations.Where(peer => peer.Value == PeerRelation.Trusted).Select(peer => peer.Key)];
+
     public PeerRelation GetRelation(string peerId) => peerId == self ? PeerRelation.Self : _relations.GetValueOrDefault(peerId, others);
 
     public string? GetDisplayName(string peerId) => null;

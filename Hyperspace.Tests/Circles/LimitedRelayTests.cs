@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
@@ -27,6 +28,9 @@ public class LimitedRelayTests
         var toolId = await RegisterAsync(ada, bob, tool, "counter", "public");
         Assert.Equal(Price, (await InvokeAsync(bob, toolId, sessionId, "small", new { }))["cost"]!.GetValue<decimal>());
 
+        await ChangePriceAsync(Price / 2);
+        await ChangePriceAsync(Price);
+
         tool.Padding = 200_000;
         var large = await InvokeAsync(bob, toolId, sessionId, "large", new { });
         Assert.Equal((false, 0m, Price), (large["ok"]!.GetValue<bool>(), large["cost"]!.GetValue<decimal>(), large["refunded"]!.GetValue<decimal>()));
@@ -36,6 +40,13 @@ public class LimitedRelayTests
         await RegisterAsync(ada, bob, tool, "team-counter", TestCircles.Name);
         Assert.Empty(bob.Get<ISwitch>().ConnectedPeers);
         Assert.Equal("relayed", Assert.Single((await bob.CallAsync("node.peers")).AsArray())!["path"]!.ToString());
+
+        // The cache is read directly, because a search could refresh it.
+        async Task ChangePriceAsync(decimal price)
+        {
+            await ada.CallAsync("tool.price", new { name = "counter", price });
+            await Eventually.TrueAsync(() => bob.Get<CachedTools>().Find(toolId)?.Definition.Price.MicroUnits == price * 1_000_000);
+        }
     }
 
     [ThoroughTheory]

@@ -64,16 +64,6 @@ public class HostileGossipTests(TargetPeer target)
     }
 
     [Theory]
-    [InlineData("empty", Topics.Capabilities)]
-    [InlineData("random", Topics.Capabilities)]
-    [InlineData("mis-signed", Topics.Capabilities)]
-    [InlineData("version 2", Topics.Capabilities)]
-    [InlineData("expired", Topics.Capabilities)]
-    [InlineData("from the future", Topics.Capabilities)]
-    [InlineData("a run", Topics.Capabilities)]
-    [InlineData("unknown type", Topics.Capabilities)]
-    [InlineData("garbage inside", Topics.Capabilities)]
-    [InlineData("over 512 KiB", Topics.Capabilities)]
     [InlineData("empty", Runs)]
     [InlineData("random", Runs)]
     [InlineData("mis-signed", Runs)]
@@ -137,6 +127,11 @@ public class HostileGossipTests(TargetPeer target)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         await using var stream = await neighbour.OpenAsync(HostileNeighbor.MeshSub);
+
+        // The peer stores this run first, so the duplicates below must change nothing.
+        var run = SignedRun(neighbour.Keys, Now);
+        await stream.WriteAsync(HostileNeighbor.Frame(neighbour.Sign(Runs, run).Encoded.Span));
+        await Eventually.TrueAsync(async () => (await target.SnapshotAsync()).Contains(neighbour.Keys.PeerId.ToString(), StringComparison.Ordinal));
         var (known, duplicates, delivered) = (
             await target.SnapshotAsync(),
             await target.GossipCounterAsync("duplicates"),
@@ -145,14 +140,7 @@ public class HostileGossipTests(TargetPeer target)
         var forged = neighbour.Sign(Runs, SignedRun(neighbour.Keys, Now)).Encoded.ToArray();
         target.PeerId.Bytes.Span.CopyTo(forged.AsSpan(2));
         await stream.WriteAsync(HostileNeighbor.Frame(forged));
-        var record = SignedEnvelope.Seal(
-            neighbour.Keys,
-            EnvelopeTypes.Capabilities,
-            new CapabilityRecord { Sequence = 1 }.ToByteArray(),
-            Now,
-            TimeSpan.FromMinutes(1)
-        );
-        var message = HostileNeighbor.Frame(neighbour.Sign(Topics.Capabilities, record.Bytes.Span).Encoded.Span);
+        var message = HostileNeighbor.Frame(neighbour.Sign(Runs, run).Encoded.Span);
         for (var i = 0; i < 10; i++)
         {
             await stream.WriteAsync(message);

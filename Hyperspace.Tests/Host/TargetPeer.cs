@@ -28,9 +28,7 @@ public sealed class TargetPeer : IAsyncLifetime
     {
         Peer = await ChildPeer.StartAsync(new ChildPeerOptions("target", Path.Combine(_directory.FullName, "target")), CancellationToken.None);
         await Peer.Api.CallAsync("learning.follow", new JsonObject { ["taskType"] = TaskType });
-        await Eventually.TrueAsync(async () =>
-            (await InfoAsync())["topics"]!.AsArray().Count(t => t!.GetValue<string>() is "hyperspace/capabilities" or "hyperspace/trajectories/hostile") == 2
-        );
+        await Eventually.TrueAsync(async () => (await InfoAsync())["topics"]!.AsArray().Any(t => t!.GetValue<string>() == "hyperspace/trajectories/hostile"));
         await SnapshotAsync();
         _memoryAtStart = (await InfoAsync())["memoryBytes"]!.GetValue<long>();
     }

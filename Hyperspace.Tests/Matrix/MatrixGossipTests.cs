@@ -70,7 +70,7 @@ public sealed class MatrixGossipTests
             var on = what switch
             {
                 "the other topic" => other,
-                "no topic of the matrix" => Topics.Capabilities,
+                "no topic of the matrix" => Topics.CapabilitiesPrefix,
                 _ => topic,
             };
             Assert.Equal(Validation.Reject, MatrixGossip.Read(on, bytes, Now, out _));

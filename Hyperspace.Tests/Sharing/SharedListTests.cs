@@ -38,10 +38,11 @@ public sealed class SharedListTests
         Assert.Matches(@"^count: a result of \d+ bytes$", result.Summary);
         Assert.EndsWith("""{"number":7}""", Assert.Single(await buyer.CallAsync(new SharedList(To: tool.Url.ToString()))).Summary, StringComparison.Ordinal);
         Assert.Equal("news: Hello", Assert.Single(await buyer.CallAsync(new SharedList("message", To: "public"))).Summary);
-        Assert.NotEmpty(await seller.CallAsync(new SharedList("tool", Query: "count")));
-        await Eventually.PollAsync(() => seller.CallAsync(new SharedList("sync", Query: "Repeated announcement")), repeats => repeats.Count > 0);
+        await Eventually.PollAsync(() => seller.CallAsync(new SharedList("tool", Query: "count")), records => records.Count > 0);
+        await Eventually.PollAsync(() => seller.CallAsync(new SharedList("sync", Query: "Digest that renews")), digests => digests.Count > 0);
         Assert.NotEmpty(await buyer.CallAsync(new SharedList("payment", To: ada.Peer.PeerId)));
-        Assert.NotEmpty(await buyer.CallAsync(new SharedList("subscription", Query: "hyperspace/capabilities")));
+        Assert.Empty(await buyer.CallAsync(new SharedList("subscription", Query: ada.Peer.PeerId)));
+        await Eventually.PollAsync(() => buyer.CallAsync(new SharedList("subscription")), topics => topics.Count > 0);
         await Eventually.PollAsync(() => buyer.CallAsync(new SharedList("note", Query: "Encrypted")), notes => notes.Count > 0);
         Assert.Empty(await buyer.CallAsync(new SharedList(Query: "private plan", All: true)));
         Assert.Equal("Request circle.join", Assert.Single(await buyer.CallAsync(new SharedList("sync", Query: "circle.join"))).Summary);

@@ -161,7 +161,7 @@ public class AnnouncedAgentTests
                 EnvelopeTypes.Capabilities,
                 record.ToByteArray(),
                 new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 0),
-                CapabilityRecords.Lifetime
+                DiscoveryLimits.RecordLifetime
             );
             Assert.True(envelope.Bytes.Length <= CapabilityRecords.MaxBytes);
             return CapabilityRecords.Open(envelope.Bytes, Now, out _)!;

@@ -68,7 +68,7 @@ public class DescribedCapabilityTests
             EnvelopeTypes.Capabilities,
             Google.Protobuf.MessageExtensions.ToByteArray(record),
             new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 0),
-            CapabilityRecords.Lifetime
+            DiscoveryLimits.RecordLifetime
         );
         var opened = CapabilityRecords.Open(envelope.Bytes, Now, out _);
         Assert.Equal("skill/negotiate", Assert.Single(opened!.Described).Path);

@@ -8,7 +8,6 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
-using Hyperspace.Libp2p.PubSub;
 using static Hyperspace.Tests.Tools.ToolRegistryStateTests;
 
 namespace Hyperspace.Tests.Tools;
@@ -16,7 +15,6 @@ namespace Hyperspace.Tests.Tools;
 public class DiscoveryTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_900_000_000_000);
-    private static readonly TimeProvider Time = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(Now);
 
     [Fact]
     public void Name_and_tag_matches_rank_above_descriptions_and_ties_are_ordered_by_id()
@@ -155,7 +153,7 @@ public class DiscoveryTests
         using var keys = KeyPair.Generate();
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x") with { Price = Amount.MicroUsdc(6) }, Tool("x-1")]);
         plan.Add(DiscoveryTiers.Gossip, keys.PeerId, [Tool("x-1"), Tool("x-2")]);
-        Assert.True(plan.IsSatisfied);
+        Assert.True(plan.IsSatisfiedBy(plan.GetBestMatches()));
         Assert.Equal([("x-1", DiscoveryTiers.Dht), ("x-2", DiscoveryTiers.Gossip)], plan.GetBestMatches().Select(t => (t.Definition.Name, t.Tier)));
     }
 
@@ -200,21 +198,20 @@ public class DiscoveryTests
                 .Refusal?.Code
         );
 
-    [Fact]
-    public void Dht_is_queried_in_the_buckets_of_tags_names_and_words()
+    [Theory]
+    [InlineData("weather-oslo", true)]
+    [InlineData("weather forecast for oslo", true)]
+    [InlineData("weather-oslo-hourly", false)]
+    [InlineData("translate a weather report into french", false)]
+    [InlineData("", false)]
+    public void One_good_match_answers_a_search_but_a_similar_name_does_not(string query, bool isSatisfied)
     {
-        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("Web-Research tool", ["Search"], null, null, 1, TimeSpan.FromSeconds(1)), _ =>
-            MinReputationFilter.Unknown
-        );
-        string[] terms = ["search", "web-research", "tool", "web", "research"];
-        Assert.Equal(terms.Select(ProviderBuckets.ForTerm).Distinct().Order(StringComparer.Ordinal), plan!.GetBuckets());
-        Assert.Contains(ProviderBuckets.ForTerm("web-research"), ProviderBuckets.ForTools([Tool("server.Web-Research")]));
-        Assert.Empty(ProviderBuckets.ForTools([]));
+        using var keys = KeyPair.Generate();
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover(query, [], null, null, 10, TimeSpan.FromSeconds(1)), _ => MinReputationFilter.Unknown);
+        plan!.Add(DiscoveryTiers.Gossip, keys.PeerId, [Tool("met.weather-oslo", "Returns the forecast.")]);
+        Assert.Single(plan.GetBestMatches());
+        Assert.Equal(isSatisfied, plan.IsSatisfiedBy(plan.GetBestMatches()));
     }
-
-    [Fact]
-    public void Many_terms_share_each_bucket() =>
-        Assert.All(Enumerable.Range(0, 10_000).CountBy(i => ProviderBuckets.ForTerm($"term{i}")), bucket => Assert.InRange(bucket.Value, 15, 80));
 
     [Fact]
     public void Strangers_cannot_outrank_a_trusted_tool_or_lower_its_score()
@@ -250,13 +247,13 @@ public class DiscoveryTests
         var indexed = new List<int>();
         var store = new CapabilityStore(time, directory, record => indexed.Add(record.Tools.Count));
         directory.Changed += store.OnDirectoryChanged;
-        store.AddCircleRecord(Of(member, 1), directory.AddCircle("team", member.PeerId.ToString()).Audience, Stamp);
+        store.AddCircleRecord(Of(member, 1), directory.AddCircle("team", member.PeerId.ToString()).Audience);
         directory.Set(member.PeerId.ToString(), PeerRelation.Blocked);
         Assert.Null(store.FindInCircles(member.PeerId, "t"));
         directory.Set(member.PeerId.ToString(), PeerRelation.Member);
         Assert.NotNull(store.FindInCircles(member.PeerId, "t"));
         Assert.Equal([1, 0, 1], indexed);
-        time.Advance(CapabilityRecords.Lifetime);
+        time.Advance(DiscoveryLimits.DigestLifetime);
         Assert.Empty(store.CircleRecords);
     }
 
@@ -278,42 +275,6 @@ public class DiscoveryTests
         var refilled = renewed.Remove(a.PeerId).AddOrUpdate(Of(c, 2), Now).AddOrUpdate(Of(a, 5), Now);
         Assert.Null(refilled.Find(b.PeerId));
         Assert.Equal(0, cache.Expire(Now + TimeSpan.FromSeconds(1)).Count);
-    }
-
-    [Fact]
-    public void Dht_accepts_a_record_only_under_its_author_key_and_selects_the_highest_sequence()
-    {
-        using KeyPair a = KeyPair.Generate(),
-            b = KeyPair.Generate();
-        var validator = new CapabilityRecordValidator(Time);
-        byte[] older = Sealed(a, 1),
-            newer = Sealed(a, 2);
-        Assert.True(validator.IsValid(CapabilityRecords.GetDhtKey(a.PeerId), older));
-        Assert.False(validator.IsValid(CapabilityRecords.GetDhtKey(b.PeerId), older));
-        Assert.False(validator.IsValid("/hyperspace/other"u8, older));
-        Assert.Equal(1, validator.Select(CapabilityRecords.GetDhtKey(a.PeerId), [older, newer, older]));
-        for (var i = 0; i < older.Length; i += 7)
-        {
-            var damaged = older.ToArray();
-            damaged[i] ^= 0x55;
-            Assert.False(validator.IsValid(CapabilityRecords.GetDhtKey(a.PeerId), damaged));
-        }
-    }
-
-    [Fact]
-    public void Only_public_capability_records_are_accepted_and_only_on_their_own_topics()
-    {
-        using KeyPair a = KeyPair.Generate(),
-            b = KeyPair.Generate();
-        var record = Sealed(a, 1);
-        var forCircle = SignedEnvelope.Seal(a, EnvelopeTypes.Capabilities, new byte[0], Stamp, audience: Audience.ForCircle(new string('a', 64))).Bytes;
-        var other = SignedEnvelope.Seal(a, EnvelopeTypes.Trajectory, new byte[0], Stamp).Bytes;
-        Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.Capabilities, record, Now, out _));
-        Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.CapabilitiesFor(a.PeerId.ToString()), record, Now, out _));
-        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.CapabilitiesFor(b.PeerId.ToString()), record, Now, out _));
-        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, forCircle, Now, out _));
-        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, other, Now, out _));
-        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, new byte[40], Now, out _));
     }
 
     /// <summary>Three tools with descriptions from the MCP project's filesystem server, and one with a Chinese description.</summary>
@@ -353,7 +314,7 @@ public class DiscoveryTests
                     new Contracts.Wire.CapabilityRecord { Sequence = sequence, Tools = { ToolDescriptors.ToWire(Tool("t")) } }
                 ),
                 Stamp,
-                CapabilityRecords.Lifetime
+                DiscoveryLimits.RecordLifetime
             )
             .Bytes.ToArray();
 

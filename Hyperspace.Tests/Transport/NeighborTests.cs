@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
@@ -10,7 +11,6 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.PubSub;
@@ -108,7 +108,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public async Task Circles_mode_advertises_a_public_tool_to_members_but_not_in_gossip_or_the_dht()
+    public async Task Circles_mode_advertises_a_public_tool_to_members_but_not_in_gossip_or_the_index()
     {
         await using var host = new CirclePeer("host") { Network = NetworkMode.Circles };
         await host.StartAsync();
@@ -123,7 +123,8 @@ public sealed class NeighborTests
             () => member.CallAsync("tool.discover", new { query = agent.name, timeoutMs = 100 }),
             found => found.ToJsonString().Contains("\"tier\":\"circle\"", StringComparison.Ordinal)
         );
-        Assert.Null(await member.Get<IContentRouting>().GetValueAsync(CapabilityRecords.GetDhtKey(PeerId.Parse(host.Id))));
+        var query = ProviderIndex.CreateQuery([ProviderIndex.GetKey(PeerId.Parse(host.Id))], []);
+        Assert.Empty((await member.Get<IIndex>().GetAsync(query, CancellationToken.None)).Items);
         Assert.DoesNotContain(member.Wiretap.Read(), s => s.Protocol != RpcService.ProtocolId && s.Content.Contains(agent.name, StringComparison.Ordinal));
     }
 

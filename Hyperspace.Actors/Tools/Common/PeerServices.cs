@@ -1,9 +1,9 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Common;
@@ -17,7 +17,7 @@ internal sealed record PeerServices(
     PeerOptions Options,
     ISwitch Switch,
     IRpc Rpc,
-    IContentRouting Routing,
+    IIndex Index,
     HybridClock Clock,
     TimeProvider Time,
     ITrust Trust,

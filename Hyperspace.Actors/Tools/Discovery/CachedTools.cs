@@ -44,7 +44,7 @@ public sealed class CachedTools
             var own = Catalog.State.Tools.Values.Concat(Catalog.Local).Select(tool => tool.Definition);
             return Describe(DiscoveryTiers.Registry, Catalog.Self, own)
                 .Concat(Store.CircleRecords.SelectMany(record => Describe(DiscoveryTiers.Circle, record.Peer, record.Tools)))
-                .Concat(Store.Current.All.SelectMany(known => Describe(DiscoveryTiers.Gossip, known.Record.Peer, known.Record.Tools)))
+                .Concat(Store.LiveRecords.SelectMany(record => Describe(DiscoveryTiers.Gossip, record.Peer, record.Tools)))
                 .DistinctBy(tool => tool.Id);
 
             IEnumerable<DiscoveredTool> Describe(string tier, PeerId provider, IEnumerable<ToolDefinition> tools)

@@ -29,7 +29,7 @@ internal sealed record CapabilityCache(int Capacity, Func<PeerId, bool> IsTruste
 
     /// <summary>
     /// Returns a cache that includes the given verified record. The record is ignored if its sequence number is lower than that of the cached record. If the
-    /// numbers are equal, only the receive time is updated.
+    /// numbers are equal, the later lifetime is retained.
     /// </summary>
     public CapabilityCache AddOrUpdate(PeerCapabilities record, DateTimeOffset now)
     {
@@ -39,6 +39,7 @@ internal sealed record CapabilityCache(int Capacity, Func<PeerId, bool> IsTruste
             return this;
         }
 
+        record = known?.Record.Id == record.Id && known.Record.LiveUntil > record.LiveUntil ? known.Record : record;
         var cache = MarkUsed(new CachedCapabilities(record, now, _clock + 1), known);
         return cache.Count <= Capacity ? cache : cache.Remove(cache._byLastUse.Values.FirstOrDefault(peer => !IsTrusted(peer)) ?? _byLastUse.First().Value);
     }

@@ -1,97 +1,102 @@
 using System.Collections.Concurrent;
+using Google.Protobuf;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>
-/// Fetches and caches the record that lists another peer's capabilities. That peer is asked first, and the DHT is the fallback. Concurrent requests for the
-/// same record share one fetch. This type is thread-safe.
-/// </summary>
+/// <summary>Fetches other peers' public records into the store, from those peers or from the index. This type is thread-safe.</summary>
 internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store)
 {
-    private static readonly TimeSpan DirectTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan FetchTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MaxCacheAge = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<PeerId, Lazy<Task<PeerCapabilities?>>> _inFlight = new();
 
-    /// <summary>Returns a peer's record from the cache if it is fresh, and fetches it otherwise. Returns null if no record is found in time.</summary>
+    /// <summary>Returns a peer's record from the cache if it was confirmed in the last 30 seconds, and otherwise calls <see cref="FetchAsync"/>.</summary>
+    public Task<PeerCapabilities?> GetAsync(PeerId provider, CancellationToken cancellationToken) =>
+        store.GetAndTouch(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < MaxCacheAge
+            ? Task.FromResult<PeerCapabilities?>(known.Record)
+            : FetchAsync(provider, cancellationToken);
+
+    /// <summary>Requests a peer's record from that peer, and also from the index if the peer fails or is slow. Returns null if neither has it.</summary>
     /// <param name="provider">The peer whose record to get.</param>
     /// <param name="cancellationToken">Cancels the wait. The fetch continues, because other callers may share it.</param>
-    public Task<PeerCapabilities?> GetAsync(PeerId provider, CancellationToken cancellationToken) =>
-        FindFresh(provider, MaxCacheAge) is { } known
-            ? Task.FromResult<PeerCapabilities?>(known)
-            : _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider, MaxCacheAge))).Value.WaitAsync(cancellationToken);
+    public Task<PeerCapabilities?> FetchAsync(PeerId provider, CancellationToken cancellationToken) =>
+        _inFlight.GetOrAdd(provider, _ => new(() => FetchHedgedAsync(provider))).Value.WaitAsync(cancellationToken);
 
-    /// <summary>Starts fetching a peer's record into the store, unless the stored record arrived within <paramref name="maxAge"/>.</summary>
-    public void Refresh(PeerId provider, TimeSpan maxAge)
+    /// <summary>Requests a peer's record from that peer, unless the cached one is current. Returns the record or null, and the size of the response.</summary>
+    public async Task<(PeerCapabilities? Record, int Bytes)> RequestAsync(PeerId provider, FollowMode follow)
     {
-        if (FindFresh(provider, maxAge) is null)
+        var known = store.Find(provider)?.Record;
+        var request = new CapabilityRequest { KnownSequence = known?.Sequence ?? 0, Follow = follow }.ToByteArray();
+        try
         {
-            _ = _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider, maxAge))).Value;
+            var response = await peer.Rpc.CallUnaryAsync(provider, RpcMethods.CapabilitiesGet, request, RequestTimeout).ConfigureAwait(false);
+            var now = peer.Time.GetUtcNow();
+            var record =
+                response.IsEmpty ? known
+                : response.Length <= CapabilityRecords.MaxBytes ? CapabilityRecords.Open(response, now, out _)
+                : null;
+            return (record?.Peer == provider ? Store(record with { LiveUntil = now + DiscoveryLimits.DigestLifetime }) : null, response.Length);
+        }
+        catch (RpcException)
+        {
+            return (null, 0);
         }
     }
 
-    private PeerCapabilities? FindFresh(PeerId provider, TimeSpan maxAge) =>
-        store.GetAndTouch(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < maxAge ? known.Record : null;
+    /// <summary>Reads one provider's record from the index. Returns null if the index has none, or shows no sign that the provider is online.</summary>
+    public async Task<PeerCapabilities?> ReadIndexAsync(PeerId provider) =>
+        // A key would disclose a circle's member to strangers, and the circle already distributes its members' addresses.
+        peer.Directory.GetRelation(provider.ToString()) == PeerRelation.Member
+            ? null
+            : (await ReadIndexAsync([ProviderIndex.GetKey(provider)]).ConfigureAwait(false)).Items.FirstOrDefault(record => record.Peer == provider);
 
-    private async Task<PeerCapabilities?> FetchAsync(PeerId provider, TimeSpan maxAge)
+    /// <summary>Reads the records under some provider keys from the index, and returns those of providers that are online.</summary>
+    public async Task<IndexResult<PeerCapabilities>> ReadIndexAsync(IReadOnlyList<IndexKey> keys)
     {
-        using var limit = new CancellationTokenSource(FetchTimeout, peer.Time);
+        var cached = store.Current.All.Select(known => known.Record).Where(record => keys.Contains(record.Key)).ToList();
+        var response = await peer.Index.GetAsync(ProviderIndex.CreateQuery(keys, cached), CancellationToken.None).ConfigureAwait(false);
+        var now = peer.Time.GetUtcNow();
+        var live = ProviderIndex.Resolve(response.Items, cached).Where(record => record.LiveUntil > now && record.Peer != peer.Identity.PeerId);
+        return new([.. live.Select(Store)], response.IsComplete);
+    }
+
+    private PeerCapabilities Store(PeerCapabilities record)
+    {
+        peer.Switch.AddAddresses(record.Peer, record.Addresses);
+        store.AddOrUpdate(record);
+
+        // The store may already have a newer record.
+        return store.Find(record.Peer)?.Record ?? record;
+    }
+
+    private async Task<PeerCapabilities?> FetchHedgedAsync(PeerId provider)
+    {
         try
         {
-            // Another fetch may have completed since the caller checked the cache.
-            if (FindFresh(provider, maxAge) is { } known)
+            var direct = RequestDirectlyAsync();
+            await ((Task)direct).WaitAsync(peer.Switch.GetHedgeDelay(provider), peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (direct.IsCompleted)
             {
-                return known;
+                return await direct.ConfigureAwait(false) ?? await ReadIndexAsync(provider).ConfigureAwait(false);
             }
 
-            var record = await FetchFromPeerAsync(provider, limit.Token).ConfigureAwait(false)
-                ?? await FetchFromDhtAsync(provider, limit.Token).ConfigureAwait(false);
-            if (record is not null)
-            {
-                peer.Switch.AddAddresses(provider, record.Addresses);
-                store.AddOrUpdate(record);
-            }
-
-            return record;
-        }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested)
-        {
-            return null;
+            var indexed = ReadIndexAsync(provider);
+            var first = await Task.WhenAny(direct, indexed).ConfigureAwait(false);
+            return await first.ConfigureAwait(false) ?? await (first == direct ? indexed : direct).ConfigureAwait(false);
         }
         finally
         {
             _inFlight.TryRemove(provider, out _);
         }
-    }
 
-    private async Task<PeerCapabilities?> FetchFromPeerAsync(PeerId provider, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return Open(
-                provider,
-                await peer
-                    .Rpc.CallUnaryAsync(provider, RpcMethods.CapabilitiesGet, ReadOnlyMemory<byte>.Empty, DirectTimeout, cancellationToken)
-                    .ConfigureAwait(false)
-            );
-        }
-        catch (RpcException)
-        {
-            return null;
-        }
+        async Task<PeerCapabilities?> RequestDirectlyAsync() => (await RequestAsync(provider, FollowMode.None).ConfigureAwait(false)).Record;
     }
-
-    private async Task<PeerCapabilities?> FetchFromDhtAsync(PeerId provider, CancellationToken cancellationToken)
-    {
-        var value = await peer.Routing.GetValueAsync(CapabilityRecords.GetDhtKey(provider), cancellationToken).ConfigureAwait(false);
-        return value is { } bytes ? Open(provider, bytes) : null;
-    }
-
-    private PeerCapabilities? Open(PeerId provider, ReadOnlyMemory<byte> bytes) =>
-        CapabilityRecords.Open(bytes, peer.Time.GetUtcNow(), out _) is { } record && record.Peer == provider ? record : null;
 }

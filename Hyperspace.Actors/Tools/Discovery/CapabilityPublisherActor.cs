@@ -2,153 +2,115 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>The messages that the capability publisher accepts.</summary>
 internal static class PublisherCommands
 {
-    /// <summary>
-    /// A message that tells the publisher to publish this peer's capability record shortly. Sent when the tools change or a new peer connects.
-    /// </summary>
+    /// <summary>Requests a check for changes of this peer's records. Nothing is sent unless a record changed or needs to be renewed.</summary>
     public sealed record Publish;
 }
 
 /// <summary>
-/// Publishes this peer's public capability record to the DHT and over gossip, and each circle's record to that circle. Also registers this peer in the
-/// <see cref="ProviderBuckets"/> of its public tools. Bursts of changes are debounced, and failed DHT writes are retried.
+/// Publishes this peer's public record, digest and term list to the index, and each circle's record to that circle. A change of the public record is announced
+/// with a digest, on this peer's topic and directly to its followers. Bursts of changes are combined.
 /// </summary>
 internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan GossipInterval = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan RoutingInterval = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan LongestRetry = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan NotifyTimeout = TimeSpan.FromSeconds(15);
 
     private readonly PeerServices _peer;
     private readonly OwnRecord _own;
+    private readonly FollowerTable _followers;
     private readonly IActorRef _gossip;
     private readonly ICircleRecords _circles;
-    private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly HashSet<string> _provided = new(StringComparer.Ordinal);
     private IDisposable? _observation;
-    private bool _routing;
-    private bool _routeAgain;
-    private int _failures;
+    private SignedCapabilities? _announced;
+    private bool _hasOffered;
 
     /// <summary>Creates the publisher. A peer has a publisher only if it runs with <c>--profile full</c>.</summary>
-    public CapabilityPublisherActor(PeerServices peer, OwnRecord own, IActorRef gossip, ICircleRecords circles)
+    public CapabilityPublisherActor(PeerServices peer, OwnRecord own, FollowerTable followers, IActorRef gossip, ICircleRecords circles)
     {
-        _peer = peer;
-        _own = own;
-        _gossip = gossip;
-        _circles = circles;
-        Receive<PublisherCommands.Publish>(_ => Timers.StartSingleTimer(nameof(Debounce), Due.Instance, Debounce));
-        Receive<Due>(_ =>
+        (_peer, _own, _followers, _gossip, _circles) = (peer, own, followers, gossip, circles);
+        Receive<PublisherCommands.Publish>(_ =>
         {
-            Gossip();
-            Route();
+            if (!Timers.IsTimerActive(nameof(Debounce)))
+            {
+                Timers.StartSingleTimer(nameof(Debounce), Due.Instance, Debounce);
+            }
         });
-        Receive<GossipTick>(_ => Gossip());
-        Receive<RouteTick>(_ => Route());
-        Receive<Routed>(Finish);
+        Receive<Due>(_ => Publish());
         Receive<GossipPublished>(_ => { });
-        Receive<Refusal>(refusal => _log.Warning("Could not gossip capabilities: {0}", refusal.Message));
+        Receive<Refusal>(refusal => _log.Warning("Could not announce the changed capabilities: {0}", refusal.Message));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
-        Timers.StartPeriodicTimer(nameof(GossipTick), GossipTick.Instance, GossipInterval);
-        Timers.StartPeriodicTimer(nameof(RouteTick), RouteTick.Instance, RoutingInterval);
+        Timers.StartPeriodicTimer(nameof(CheckInterval), Due.Instance, CheckInterval);
         _observation = _peer.Switch.Observe(new ConnectionObserver(Self));
-        Self.Tell(new PublisherCommands.Publish());
     }
 
-    protected override void PostStop()
-    {
-        _observation?.Dispose();
-        _stopping.Cancel();
-        _stopping.Dispose();
-    }
+    protected override void PostStop() => _observation?.Dispose();
 
-    private void Gossip()
+    private void Publish()
     {
-        if (_own.IsBroadcast)
-        {
-            var record = _own.Current().Bytes.ToArray();
-            _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesFor(_peer.Identity.PeerId.ToString()), record));
-            _gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, record));
-        }
-
+        Announce(_own.Current());
         foreach (var update in _own.TakeCircleUpdates())
         {
             _ = _circles.PublishAsync(update);
         }
+
+        if (!Timers.IsTimerActive(nameof(DiscoveryLimits.MinIndexInterval)) && _own.TakeIndexUpdates() is { Count: > 0 } updates)
+        {
+            updates.ToList().ForEach(_peer.Index.Publish);
+            Timers.StartSingleTimer(nameof(DiscoveryLimits.MinIndexInterval), Due.Instance, DiscoveryLimits.MinIndexInterval);
+        }
     }
 
-    private void Route()
+    private void Announce(SignedCapabilities record)
     {
-        if (!_own.IsBroadcast)
+        // The addresses of a peer that has never offered anything interest nobody.
+        _hasOffered |= !record.IsEmpty;
+        if (!_hasOffered)
         {
             return;
         }
 
-        if (_routing)
+        var digest = new Lazy<SignedEnvelope>(() => _own.SealDigest(record));
+        if (_own.IsBroadcast && _announced?.Sequence != record.Sequence)
         {
-            _routeAgain = true;
-            return;
+            _announced = record;
+            _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesFor(_peer.Identity.PeerId.ToString()), digest.Value.Bytes.ToArray()));
         }
 
-        _routing = true;
-        var record = _own.Current().Bytes;
-        var buckets = ProviderBuckets.ForTools(_own.Offered(Audience.Public));
-        foreach (var gone in _provided.Except(buckets).ToList())
+        var connected = _peer.Switch.ConnectedPeers.Concat(_peer.Switch.LimitedPeers).ToHashSet();
+        foreach (var follower in _followers.TakeOutdated(record.Sequence, connected.Contains, _peer.Time.GetUtcNow()))
         {
-            _provided.Remove(gone);
-            _peer.Routing.Unprovide(ProviderBuckets.GetKey(gone));
+            _ = NotifyAsync(follower, digest.Value);
         }
-
-        RouteAsync(record, buckets, _stopping.Token).PipeTo(Self, success: took => new Routed(buckets, took, null), failure: e => new Routed(buckets, 0, e));
     }
 
-    private async Task<int> RouteAsync(ReadOnlyMemory<byte> record, IReadOnlyList<string> buckets, CancellationToken cancellationToken)
+    private async Task NotifyAsync(PeerId follower, SignedEnvelope digest)
     {
-        var took = await _peer.Routing.PutValueAsync(CapabilityRecords.GetDhtKey(_peer.Identity.PeerId), record, cancellationToken).ConfigureAwait(false);
-        foreach (var bucket in buckets)
+        try
         {
-            await _peer.Routing.ProvideAsync(ProviderBuckets.GetKey(bucket), cancellationToken).ConfigureAwait(false);
+            await _peer.Rpc.CallUnaryAsync(follower, RpcMethods.CapabilitiesChanged, digest.Bytes, NotifyTimeout).ConfigureAwait(false);
         }
-
-        return took;
-    }
-
-    private void Finish(Routed routed)
-    {
-        _routing = false;
-        _provided.UnionWith(routed.Buckets);
-        _failures = routed.Took > 0 ? 0 : _failures + 1;
-        if (routed.Failure is not null)
+        catch (RpcException)
         {
-            _log.Warning("Could not publish capabilities to the DHT; will retry: {0}", routed.Failure.Message);
-        }
-
-        if (_routeAgain)
-        {
-            _routeAgain = false;
-            Route();
-        }
-        else if (routed.Took == 0 && _peer.Switch.ConnectedPeers.Count > 0)
-        {
-            var wait = TimeSpan.FromMilliseconds(Math.Min(LongestRetry.TotalMilliseconds, 250 * Math.Pow(2, _failures)));
-            Timers.StartSingleTimer("retry", RouteTick.Instance, wait);
+            _followers.OnFailed(follower);
         }
     }
 
@@ -157,21 +119,12 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         public static readonly Due Instance = new();
     }
 
-    private sealed record GossipTick
-    {
-        public static readonly GossipTick Instance = new();
-    }
-
-    private sealed record RouteTick
-    {
-        public static readonly RouteTick Instance = new();
-    }
-
-    private sealed record Routed(IReadOnlyList<string> Buckets, int Took, Exception? Failure);
-
+    // A connection can change this peer's visible addresses, or bring back a follower that missed a change.
     private sealed class ConnectionObserver(IActorRef publisher) : ISwitchObserver
     {
         public void PeerIdentified(PeerRecord peer) => publisher.Tell(new PublisherCommands.Publish());
+
+        public void LimitedPeerIdentified(PeerRecord peer) => PeerIdentified(peer);
 
         public void PeerDisconnected(PeerId peer) { }
     }

@@ -1,7 +1,7 @@
-using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
@@ -21,7 +21,8 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// <param name="Addresses">The peer's listen addresses.</param>
 /// <param name="Payment">The peer's payment terms, or null if it accepts no payments.</param>
 /// <param name="Binding">The binding between the peer and its wallet. The payer must verify the binding.</param>
-/// <param name="Envelope">The complete signed envelope, for relaying.</param>
+/// <param name="Id">The envelope ID.</param>
+/// <param name="LiveUntil">The time until which the peer counts as online. A digest or a direct response extends it.</param>
 internal sealed record PeerCapabilities(
     PeerId Peer,
     ulong Sequence,
@@ -29,9 +30,13 @@ internal sealed record PeerCapabilities(
     IReadOnlyList<Multiaddr> Addresses,
     PaymentTerms? Payment,
     IdentityBinding? Binding,
-    ReadOnlyMemory<byte> Envelope
+    string Id,
+    DateTimeOffset LiveUntil
 )
 {
+    /// <summary>The key of the peer's public record in the index.</summary>
+    public IndexKey Key { get; } = ProviderIndex.GetKey(Peer);
+
     /// <summary>The peer's skills and agents, excluding invalid entries.</summary>
     public IReadOnlyList<DescribedCapability> Described { get; init; } = [];
 
@@ -39,29 +44,22 @@ internal sealed record PeerCapabilities(
     public ToolDefinition? Find(string name) => Tools.FirstOrDefault(t => t.Name == name);
 }
 
-/// <summary>Builds, signs and verifies capability records, and derives their DHT keys.</summary>
+/// <summary>Builds, signs and verifies capability records.</summary>
 internal static class CapabilityRecords
 {
-    /// <summary>The maximum size of a signed record, in bytes. A record must fit in a DHT value and in a gossip message.</summary>
+    /// <summary>The maximum size of a signed record, in bytes. A record must fit through a limited circuit.</summary>
     public const int MaxBytes = 60 * 1024;
-
-    /// <summary>How long a capability record stays valid. When a peer goes offline, other peers forget its capabilities after this time.</summary>
-    public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(30);
 
     private const int EnvelopeOverhead = 512;
     private const int MaxAddresses = 32;
     private const string CircleSlot = "capabilities";
-    private const string KeyPrefix = "/hyperspace/peer/";
 
-    /// <summary>Returns the DHT key of a peer's record.</summary>
-    public static byte[] GetDhtKey(PeerId peer) => Encoding.UTF8.GetBytes(KeyPrefix + peer);
+    // The start of the year 9999. A circle record can have any timestamp, and a later one could overflow.
+    private const long MaxSignedAtMs = 253_370_764_800_000;
 
-    /// <summary>Returns the peer id in a DHT key, or null if the key is not a capability record key.</summary>
-    public static PeerId? ParseDhtKey(ReadOnlySpan<byte> key)
-    {
-        var text = key.Length <= 256 ? Encoding.UTF8.GetString(key) : "";
-        return text.StartsWith(KeyPrefix, StringComparison.Ordinal) && PeerId.TryParse(text[KeyPrefix.Length..], out var peer) ? peer : null;
-    }
+    /// <summary>Returns the time until which a signed record or digest shows that its author is online.</summary>
+    public static DateTimeOffset GetLiveUntil(SignedEnvelope envelope) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Min((long)envelope.Time.WallMs, MaxSignedAtMs)) + DiscoveryLimits.DigestLifetime;
 
     /// <summary>
     /// Builds this peer's capability record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until the record fits. Agent cards are
@@ -142,7 +140,15 @@ internal static class CapabilityRecords
 
     /// <summary>Creates a signed envelope for a record. The record is public unless a circle is specified.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time, Audience? circle = null) =>
-        SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.Capabilities, record.ToByteArray(), time, Lifetime, circle, circle is null ? "" : CircleSlot);
+        SignedEnvelope.Seal(
+            identity.Keys,
+            EnvelopeTypes.Capabilities,
+            record.ToByteArray(),
+            time,
+            DiscoveryLimits.RecordLifetime,
+            circle,
+            circle is null ? "" : CircleSlot
+        );
 
     /// <summary>Verifies and parses an untrusted record. Returns null and sets the reason if the record is invalid.</summary>
     public static PeerCapabilities? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason) =>
@@ -182,7 +188,8 @@ internal static class CapabilityRecords
                 [.. record.Addresses.Select(ParseAddress).OfType<Multiaddr>()],
                 record.Payment,
                 record.Binding,
-                envelope.Bytes
+                envelope.Id,
+                GetLiveUntil(envelope)
             )
             {
                 Described =

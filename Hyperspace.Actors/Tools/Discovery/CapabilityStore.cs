@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 
@@ -15,21 +14,33 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// <param name="onChanged">Receives all visible capabilities of a peer, merged into one record, whenever they change.</param>
 internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory directory, Action<PeerCapabilities>? onChanged = null)
 {
-    private const int Capacity = 4096;
     private readonly Lock _gate = new();
-    private CapabilityCache _cache = new(Capacity, peer => directory.IsTrusted(peer.ToString()));
+    private CapabilityCache _cache = new(DiscoveryLimits.MaxCachedRecords, peer => directory.IsTrusted(peer.ToString()));
     private volatile ImmutableDictionary<PeerId, ImmutableList<CircleEntry>> _circles = ImmutableDictionary<PeerId, ImmutableList<CircleEntry>>.Empty;
     private TaskCompletionSource _nextChange = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>A snapshot of the public records that have not expired.</summary>
+    /// <summary>Raised when <see cref="Remove"/> has removed a peer's record.</summary>
+    public event Action<PeerId>? Removed;
+
+    /// <summary>A snapshot of the public records, including those of offline peers, which a digest can renew.</summary>
     public CapabilityCache Current
     {
         get
         {
             lock (_gate)
             {
-                return _cache = _cache.Expire(time.GetUtcNow() - CapabilityRecords.Lifetime);
+                return _cache = _cache.Expire(time.GetUtcNow() - DiscoveryLimits.RecordLifetime);
             }
+        }
+    }
+
+    /// <summary>The public records of the peers that are online.</summary>
+    public IEnumerable<PeerCapabilities> LiveRecords
+    {
+        get
+        {
+            var now = time.GetUtcNow();
+            return Current.All.Select(known => known.Record).Where(record => record.LiveUntil > now);
         }
     }
 
@@ -58,26 +69,18 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
             // Reuse the cached peer id, which has already computed its base58 string.
             record = known is null ? record : record with { Peer = known.Peer };
             _cache = _cache.AddOrUpdate(record, time.GetUtcNow());
-            if (!(known?.Sequence >= record.Sequence))
+            if (known is null || record.Sequence > known.Sequence || (record.Sequence == known.Sequence && record.LiveUntil > known.LiveUntil))
             {
                 ReportChange(record);
             }
-
-            SignalChange();
         }
     }
 
     /// <summary>Stores a verified circle record in place of its author's earlier record in that circle.</summary>
-    public void AddCircleRecord(PeerCapabilities record, Audience circle, HybridTime signedAt)
-    {
-        lock (_gate)
-        {
-            var entry = new CircleEntry(record, circle, DateTimeOffset.FromUnixTimeMilliseconds((long)signedAt.WallMs) + CapabilityRecords.Lifetime);
-            _circles = _circles.SetItem(record.Peer, _circles.GetValueOrDefault(record.Peer, []).RemoveAll(old => old.Circle == circle).Add(entry));
-            ReportChange(record);
-            SignalChange();
-        }
-    }
+    public void AddCircleRecord(PeerCapabilities record, Audience circle) => UpdateCircle(record.Peer, circle, entry => entry with { Record = record });
+
+    /// <summary>Stores a verified digest of a circle record. The digest may arrive before its record.</summary>
+    public void AddCircleDigest(ProviderDigest digest, Audience circle) => UpdateCircle(digest.Peer, circle, entry => entry with { Digest = digest });
 
     /// <summary>Reports which circle capabilities are visible after a change of membership, and drops the expired circle records.</summary>
     public void OnDirectoryChanged()
@@ -86,8 +89,12 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         {
             foreach (var (peer, entries) in _circles)
             {
-                ReportChange(entries[0].Record);
-                var remaining = entries.RemoveAll(entry => entry.Expires <= time.GetUtcNow());
+                if (entries.Select(entry => entry.Record).FirstOrDefault(record => record is not null) is { } any)
+                {
+                    ReportChange(any);
+                }
+
+                var remaining = entries.RemoveAll(entry => time.GetUtcNow() - entry.LiveUntil > DiscoveryLimits.RecordLifetime);
                 _circles = remaining.IsEmpty ? _circles.Remove(peer) : _circles.SetItem(peer, remaining);
             }
         }
@@ -104,6 +111,26 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         {
             _cache = _cache.Remove(peer);
         }
+
+        Removed?.Invoke(peer);
+    }
+
+    /// <summary>Removes a peer's public record if its sequence number is lower than the given one.</summary>
+    public void RemoveOlder(PeerId peer, ulong sequence)
+    {
+        lock (_gate)
+        {
+            _cache = _cache.Find(peer)?.Record.Sequence < sequence ? _cache.Remove(peer) : _cache;
+        }
+    }
+
+    /// <summary>Returns a peer's public record, or null if it is not cached.</summary>
+    public CachedCapabilities? Find(PeerId peer)
+    {
+        lock (_gate)
+        {
+            return _cache.Find(peer);
+        }
     }
 
     /// <summary>Returns a peer's public record and marks it as recently used, or returns null if it is not cached.</summary>
@@ -119,27 +146,43 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     private IEnumerable<PeerCapabilities> GetCircleRecords(PeerId peer) =>
         _circles
             .GetValueOrDefault(peer, [])
-            .Where(entry => entry.Expires > time.GetUtcNow() && directory.IsInAudience(entry.Record.Peer.ToString(), entry.Circle))
-            .Select(entry => entry.Record);
+            .Where(entry => entry.Record?.LiveUntil > time.GetUtcNow() && directory.IsInAudience(entry.Record.Peer.ToString(), entry.Circle))
+            .Select(entry => entry.Record!);
+
+    private void UpdateCircle(PeerId peer, Audience circle, Func<CircleEntry, CircleEntry> change)
+    {
+        lock (_gate)
+        {
+            var entries = _circles.GetValueOrDefault(peer, []);
+            var entry = change(entries.Find(old => old.Circle == circle) ?? new CircleEntry(circle, null, null));
+            entry = entry is { Record: { } record, Digest: { } digest } ? entry with { Record = digest.Renew(record) } : entry;
+            _circles = _circles.SetItem(peer, entries.RemoveAll(old => old.Circle == circle).Add(entry));
+            if (entry.Record is not null)
+            {
+                ReportChange(entry.Record);
+            }
+        }
+    }
 
     // Runs under the lock, so that the reports for one peer arrive in order.
     private void ReportChange(PeerCapabilities changed)
     {
-        var records = GetCircleRecords(changed.Peer).Append(_cache.Find(changed.Peer)?.Record).OfType<PeerCapabilities>().ToList();
+        var live = _cache.Find(changed.Peer)?.Record is { } cached && cached.LiveUntil > time.GetUtcNow() ? cached : null;
+        var records = GetCircleRecords(changed.Peer).Append(live).OfType<PeerCapabilities>().ToList();
         onChanged?.Invoke(
             changed with
             {
                 Tools = [.. records.SelectMany(record => record.Tools).DistinctBy(tool => tool.Name)],
                 Described = [.. records.SelectMany(record => record.Described).DistinctBy(described => described.Path)],
+                LiveUntil = records.Append(changed).Max(record => record.LiveUntil),
             }
         );
-    }
-
-    private void SignalChange()
-    {
         _nextChange.SetResult();
         _nextChange = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    private sealed record CircleEntry(PeerCapabilities Record, Audience Circle, DateTimeOffset Expires);
+    private sealed record CircleEntry(Audience Circle, PeerCapabilities? Record, ProviderDigest? Digest)
+    {
+        public DateTimeOffset LiveUntil => Record?.LiveUntil ?? Digest!.LiveUntil;
+    }
 }

@@ -16,8 +16,8 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
 {
     private const double ExactTagScore = 0.95;
 
-    // Even a long query has only a few key terms.
-    private const int DistinctiveWordCount = 3;
+    /// <summary>The number of query words that a perfect match needs. Even a long query has only a few key terms.</summary>
+    public const int DistinctiveWordCount = 3;
 
     // Virtual tools that match no word. They keep a word rare when only a few tools are known.
     private const int SmoothingToolCount = 8;

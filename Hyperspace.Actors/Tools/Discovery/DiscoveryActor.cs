@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Common;
@@ -12,49 +13,64 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and caches the capability records that arrive over gossip. At most
+/// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and drives the <see cref="CapabilityFollower"/>. At most
 /// <see cref="MaxConcurrentDiscoveries"/> searches run concurrently.
 /// </summary>
-internal sealed class DiscoveryActor : HandlerActor
+internal sealed class DiscoveryActor : HandlerActor, IWithTimers
 {
     private const int MaxConcurrentDiscoveries = 64;
+    private const string ProtectionTag = "provider";
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMinutes(1);
+
     private readonly ToolDiscovery _discovery;
     private readonly PeerServices _peer;
-    private readonly CapabilityStore _store;
+    private readonly CapabilityFollower _follower;
     private readonly IPriceQuotes _prices;
     private readonly IActorRef _gossip;
     private readonly CancellationTokenSource _stopping = new();
+    private IReadOnlyList<PeerId> _protected = [];
+    private IReadOnlyList<string> _topics = [];
     private IDisposable? _observation;
+    private Action? _requestTick;
     private int _running;
 
     /// <summary>Creates the actor.</summary>
-    public DiscoveryActor(ToolDiscovery discovery, PeerServices peer, CapabilityStore store, IPriceQuotes prices, IActorRef gossip)
+    public DiscoveryActor(ToolDiscovery discovery, PeerServices peer, CapabilityFollower follower, IPriceQuotes prices, IActorRef gossip)
     {
-        _discovery = discovery;
-        _peer = peer;
-        _store = store;
-        _prices = prices;
-        _gossip = gossip;
+        (_discovery, _peer, _follower, _prices, _gossip) = (discovery, peer, follower, prices, gossip);
         Receive<ToolCommands.Discover>(Discover);
+        Receive<ToolCommands.LoadProviders>(command => discovery.LoadAsync(command, _stopping.Token).PipeTo(Sender));
         Receive<Finished>(finished =>
         {
             _running--;
             finished.ReplyTo.Tell(finished.Response);
         });
+        Receive<Tick>(_ =>
+        {
+            follower.OnTick();
+            SetRecentProviders(follower.RecentProviders);
+        });
         Receive<GossipReceived>(OnGossip);
-        Receive<LimitedPeerFound>(found => _discovery.OnLimitedPeer(found.Peer));
         Receive<GossipSubscribed>(_ => { });
-        Receive<Refusal>(refusal => Context.GetLogger().Warning("Could not subscribe to the capability topic: {0}", refusal.Message));
+        Receive<Refusal>(refusal => Context.GetLogger().Warning("Could not subscribe to a provider's capability topic: {0}", refusal.Message));
     }
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
-        _gossip.Tell(new GossipCommands.Subscribe(Topics.Capabilities));
-        _observation = _peer.Switch.Observe(new LimitedPeerObserver(Self));
+        var self = Self;
+        _requestTick = () => self.Tell(Tick.Instance);
+        _follower.RecentProvidersChanged += _requestTick;
+        _peer.Directory.Changed += _requestTick;
+        _observation = _peer.Switch.Observe(_follower);
+        Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, TickInterval);
     }
 
     protected override void PostStop()
     {
+        _follower.RecentProvidersChanged -= _requestTick;
+        _peer.Directory.Changed -= _requestTick;
         _observation?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
@@ -95,25 +111,29 @@ internal sealed class DiscoveryActor : HandlerActor
         return response;
     }
 
+    private void SetRecentProviders(IReadOnlyList<PeerId> providers)
+    {
+        // Every neighbor learns a subscription, so it must not name a circle member or a trusted peer.
+        List<string> topics = [.. providers.Select(id => id.ToString()).Where(id => !_peer.Directory.IsTrusted(id)).Select(Topics.CapabilitiesFor)];
+        _protected.Except(providers).ToList().ForEach(provider => _peer.Switch.Protect(provider, ProtectionTag, false));
+        providers.Except(_protected).ToList().ForEach(provider => _peer.Switch.Protect(provider, ProtectionTag, true));
+        _topics.Except(topics).ToList().ForEach(topic => _gossip.Tell(new GossipCommands.Unsubscribe(topic)));
+        topics.Except(_topics).ToList().ForEach(topic => _gossip.Tell(new GossipCommands.Subscribe(topic)));
+        (_protected, _topics) = (providers, topics);
+    }
+
     private void OnGossip(GossipReceived message)
     {
-        if (CapabilityGossip.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is { } record && record.Peer != _peer.Identity.PeerId)
+        if (CapabilityDigests.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is { } digest)
         {
-            _peer.Switch.AddAddresses(record.Peer, record.Addresses);
-            _store.AddOrUpdate(record);
+            _follower.OnDigest(digest);
         }
     }
 
     private sealed record Finished(IActorRef ReplyTo, object Response);
 
-    private sealed record LimitedPeerFound(PeerId Peer);
-
-    private sealed class LimitedPeerObserver(IActorRef actor) : ISwitchObserver
+    private sealed record Tick
     {
-        public void LimitedPeerIdentified(PeerRecord peer) => actor.Tell(new LimitedPeerFound(peer.Peer));
-
-        public void PeerIdentified(PeerRecord peer) { }
-
-        public void PeerDisconnected(PeerId peer) { }
+        public static readonly Tick Instance = new();
     }
 }

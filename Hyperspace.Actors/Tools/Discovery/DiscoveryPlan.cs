@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.Definitions;
@@ -14,20 +15,21 @@ internal static class DiscoveryTiers
 {
     public const string Registry = "registry";
     public const string Circle = "circle";
-    public const string Dht = "dht";
+
+    /// <summary>The public records that were cached before the search.</summary>
     public const string Gossip = "gossip";
+
+    /// <summary>The public records that arrived while the search waited for the index.</summary>
+    public const string Dht = "dht";
 }
 
 /// <summary>
-/// The state of one tool search. The search queries its sources one after another, and stops when it has as many good matches as the caller requested. Each
-/// tool is labeled with the first source (tier) in which it was found. This type does no I/O.
+/// The state of one tool search. Each tool is labeled with the first source (tier) in which it was found. This type does no I/O.
 /// </summary>
 internal sealed class DiscoveryPlan
 {
     public const int MaxLimit = 200;
 
-    // Each bucket discloses eight bits about the query.
-    private const int MaxBuckets = 8;
     private readonly ToolCommands.Discover _command;
     private readonly Func<string, double> _reputationOf;
     private readonly Func<string, bool>? _hasNegativeEvidence;
@@ -42,17 +44,28 @@ internal sealed class DiscoveryPlan
         _ranking = new DiscoveredToolRanker(command.Query, command.Capabilities);
     }
 
-    // A good match has the exact name, an exact tag, or half the weight of the query's most distinctive words.
-    private const double GoodMatchScore = 0.5;
+    /// <summary>The score of a good match, which has the exact name, an exact tag, or half the weight of the query's most distinctive words.</summary>
+    public const double GoodMatchScore = 0.5;
 
     /// <summary>Whether the search matches every known tool, because the request specifies no query words and no capability tags.</summary>
     private bool MatchesAll => DiscoveredToolRanker.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
     /// <summary>
-    /// Whether the search has found enough good matches to stop. Weak matches do not count, because a source that has not been queried yet may have better
-    /// tools.
+    /// Returns whether some matches answer the search, so that it need not wait for the network. One good match is enough. A query such as <c>weather-oslo</c>
+    /// needs a tool with that name or tag, because a tool with a similar name is a different tool. A search for all tools needs a full page.
     /// </summary>
-    public bool IsSatisfied => GetEligibleMatches().Count(tool => MatchesAll || tool.Score >= GoodMatchScore) >= _command.Limit;
+    public bool IsSatisfiedBy(IReadOnlyList<DiscoveredTool> matches)
+    {
+        var query = (_command.Query ?? "").Trim();
+        var isIdentifier = DiscoveryTerms.IsName(query) && query.AsSpan().ContainsAny("-_.");
+        return MatchesAll
+            ? matches.Count >= _command.Limit
+            : matches.Any(tool =>
+                isIdentifier
+                    ? tool.Definition.Capabilities.Append(tool.Definition.Name).Any(name => name.EndsWith(query, StringComparison.OrdinalIgnoreCase))
+                    : tool.Score >= GoodMatchScore
+            );
+    }
 
     /// <summary>Validates a discovery command and returns a plan or a refusal.</summary>
     /// <param name="command">The discovery command.</param>
@@ -89,24 +102,8 @@ internal sealed class DiscoveryPlan
             ),
         };
 
-    /// <summary>
-    /// Returns the <see cref="ProviderBuckets"/> to look up in the DHT: those of the requested tags, and then those of the query's longest words. A hyphenated
-    /// word counts both whole and in parts, because it may be a tool name. The buckets are sorted, so that they do not disclose the order of the words.
-    /// </summary>
-    public IReadOnlyList<string> GetBuckets()
-    {
-        var query = (_command.Query ?? "").ToLowerInvariant();
-        var words = query.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Concat(DiscoveredToolRanker.GetWords(query));
-        return
-        [
-            .. _command
-                .Capabilities.Concat(words.OrderByDescending(word => word.Length))
-                .Select(ProviderBuckets.ForTerm)
-                .Distinct(StringComparer.Ordinal)
-                .Take(MaxBuckets)
-                .Order(StringComparer.Ordinal),
-        ];
-    }
+    /// <summary>Returns the terms to look up in the index. A search for all tools has none.</summary>
+    public IReadOnlyList<IndexKey> GetTerms() => DiscoveryTerms.ForQuery(_command.Query, _command.Capabilities);
 
     /// <summary>
     /// Adds the tools that were found in one search source (tier), such as the DHT. If a tool was already found in another source, the earlier entry is kept.

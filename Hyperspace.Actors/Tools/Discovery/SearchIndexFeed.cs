@@ -9,13 +9,12 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Sends the capabilities of this peer and other peers to the local search index (the matrix actor). Entries for another peer expire together with the record
-/// that advertised them.
+/// Sends the capabilities of this peer and other peers to the local search index (the matrix actor). Entries for another peer expire when that peer no longer
+/// counts as online.
 /// </summary>
 /// <param name="matrix">The matrix actor, or null if there is none.</param>
 /// <param name="self">This peer's id.</param>
-/// <param name="time">The time provider for expiration times.</param>
-internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self, TimeProvider time)
+internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self)
 {
     /// <summary>Updates the local search index after this peer's tools change. Nothing is sent to other peers.</summary>
     public void Own(ToolRegistryState tools, IEnumerable<RegisteredTool> local) =>
@@ -26,7 +25,7 @@ internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self, TimeProvid
     {
         if (record.Peer != self)
         {
-            Tell(record.Peer, record.Tools, record.Described, time.GetUtcNow() + CapabilityRecords.Lifetime);
+            Tell(record.Peer, record.Tools, record.Described, record.LiveUntil);
         }
     }
 

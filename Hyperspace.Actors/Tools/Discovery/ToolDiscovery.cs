@@ -1,27 +1,33 @@
 using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Registry;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Executes a <see cref="DiscoveryPlan"/> by querying each source of tools in turn. Each source gets a share of the timeout.</summary>
-internal sealed class ToolDiscovery(PeerServices peer, ToolCatalog catalog, CapabilityStore store, CapabilityFetcher fetcher, IActorRef? matrix)
+/// <summary>
+/// Executes a <see cref="DiscoveryPlan"/>. If a known tool fits, the search returns immediately and is refreshed in the background. Otherwise, it waits until a
+/// fitting tool arrives, or until the index peers and the new neighbors have responded.
+/// </summary>
+internal sealed class ToolDiscovery(
+    PeerServices peer,
+    ToolCatalog catalog,
+    CapabilityStore store,
+    CapabilityFollower follower,
+    ProviderSearch providers,
+    IActorRef? matrix
+)
 {
-    private const int MaxProviders = 32;
-    private const double DhtTimeShare = 0.6;
     private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan GossipTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LimitedRecordAgeInSearch = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LimitedRecordAge = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Fetches the record of a peer that gossip does not reach, unless the stored record is recent.</summary>
-    public void OnLimitedPeer(PeerId provider) => fetcher.Refresh(provider, LimitedRecordAge);
+    private readonly long _createdAt = peer.Time.GetTimestamp();
 
     /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
     public async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
@@ -32,55 +38,132 @@ internal sealed class ToolDiscovery(PeerServices peer, ToolCatalog catalog, Capa
             return refusal!;
         }
 
-        var tiers = new List<DiscoveryTier>();
-        var started = peer.Time.GetTimestamp();
-        await QueryTierAsync(DiscoveryTiers.Registry, command.Timeout, _ => QueryRegistryAsync(plan)).ConfigureAwait(false);
+        var (tiers, added) = (new List<DiscoveryTier>(), new HashSet<string>());
+        var (tierStart, foundBefore) = (peer.Time.GetTimestamp(), 0);
+        Add(DiscoveryTiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
+        EndTier(DiscoveryTiers.Registry);
         if (peer.Directory.Circles.Count > 0)
         {
-            await QueryTierAsync(DiscoveryTiers.Circle, command.Timeout, _ => QueryCirclesAsync(plan)).ConfigureAwait(false);
+            AddRecords(DiscoveryTiers.Circle, store.CircleRecords);
+            EndTier(DiscoveryTiers.Circle);
         }
 
-        if (!plan.IsSatisfied)
-        {
-            await QueryTierAsync(DiscoveryTiers.Dht, GetRemainingTime() * DhtTimeShare, token => QueryDhtAsync(plan, token)).ConfigureAwait(false);
-        }
-
-        // This tier always runs. Otherwise, strangers could hide a trusted peer's tools by satisfying the plan or by using up the time.
-        var gossipTime = TimeSpan.FromTicks(Math.Clamp(GetRemainingTime().Ticks, TimeSpan.TicksPerMillisecond, GossipTimeout.Ticks));
-        await QueryTierAsync(DiscoveryTiers.Gossip, gossipTime, token => QueryGossipAsync(plan, token)).ConfigureAwait(false);
-
+        var nextChange = store.NextChange;
+        AddRecords(DiscoveryTiers.Gossip, store.LiveRecords);
         var matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
-        var best = plan.GetBestMatches(matches);
+        var (best, terms) = (plan.GetBestMatches(matches), plan.GetTerms());
+        EndTier(DiscoveryTiers.Gossip);
+
+        // A weak match is enough if the network has just had nothing better.
+        var isAnswered = plan.IsSatisfiedBy(best) || (best.Count > 0 && providers.IsRecent(terms));
+        var trusted = plan.IsSatisfiedBy([.. best.Where(tool => tool.IsTrusted)]) ? Task.CompletedTask : WaitForTrustedAsync();
+        if (isAnswered)
+        {
+            providers.Refresh(terms);
+        }
+
+        if (!isAnswered || !trusted.IsCompleted || nextChange.IsCompleted)
+        {
+            var responses = isAnswered ? trusted : Task.WhenAll(trusted, LookUpAsync(terms));
+            await WaitForToolsAsync(responses).ConfigureAwait(false);
+            if (plan.FoundCount > foundBefore)
+            {
+                matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
+                best = plan.GetBestMatches(matches);
+            }
+
+            EndTier(DiscoveryTiers.Dht);
+        }
+
         return new DiscoveryResult(
             best,
             tiers,
             best.Count > 0 ? null : plan.ExplainEmptyResult(matches, hasNoPeers: peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count == 0)
         );
 
-        TimeSpan GetRemainingTime() => command.Timeout - peer.Time.GetElapsedTime(started);
-
-        async Task QueryTierAsync(string tier, TimeSpan time, Func<CancellationToken, Task> queryTier)
+        async Task WaitForToolsAsync(Task responses)
         {
-            if (time <= TimeSpan.Zero)
-            {
-                return;
-            }
-
-            var (found, from) = (plan.FoundCount, peer.Time.GetTimestamp());
-            using var timeout = new CancellationTokenSource(time, peer.Time);
+            using var timeout = new CancellationTokenSource(command.Timeout, peer.Time);
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-            try
+            while (true)
             {
-                await queryTier(linked.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (timeout.IsCancellationRequested)
-            {
-                // The plan already has the tools that the tier found before the timeout.
+                var (isLast, change) = (responses.IsCompleted || linked.IsCancellationRequested, store.NextChange);
+                AddRecords(DiscoveryTiers.Circle, store.CircleRecords);
+                AddRecords(DiscoveryTiers.Dht, store.LiveRecords);
+                if (isLast || (trusted.IsCompleted && plan.FoundCount > foundBefore && plan.IsSatisfiedBy(plan.GetBestMatches())))
+                {
+                    break;
+                }
+
+                var next = Task.WhenAny(responses, change, trusted.IsCompleted ? change : trusted);
+                await ((Task)next).WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            tiers.Add(new DiscoveryTier(tier, plan.FoundCount - found, peer.Time.GetElapsedTime(from)));
+            cancellationToken.ThrowIfCancellationRequested();
+            if (responses.IsFaulted)
+            {
+                await responses.ConfigureAwait(false);
+            }
+        }
+
+        void AddRecords(string tier, IEnumerable<PeerCapabilities> records)
+        {
+            foreach (var record in records.Where(record => record.Tools.Count > 0 && added.Add(record.Id)))
+            {
+                Add(tier, record.Peer, record.Tools);
+            }
+        }
+
+        void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools) =>
+            plan.Add(tier, provider, tools, peer.Directory.GetRelation(provider.ToString()));
+
+        void EndTier(string tier)
+        {
+            tiers.Add(new DiscoveryTier(tier, plan.FoundCount - foundBefore, peer.Time.GetElapsedTime(tierStart)));
+            (tierStart, foundBefore) = (peer.Time.GetTimestamp(), plan.FoundCount);
         }
     }
+
+    /// <summary>Loads the records of the providers that match a query, for a search that ranks them elsewhere.</summary>
+    public async Task<ProvidersLoaded> LoadAsync(ToolCommands.LoadProviders command, CancellationToken cancellationToken)
+    {
+        var (terms, words) = (DiscoveryTerms.ForQuery(command.Query, []), new QueryRelevance(command.Query));
+        var enough = DiscoveryPlan.GoodMatchScore * Math.Min(words.Count, DiscoveredToolRanker.DistinctiveWordCount);
+        if (providers.IsRecent(terms) || command.Known.Any(known => words.Match(known.Name, known.Tags, known.Description).Sum() >= enough))
+        {
+            providers.Refresh(terms);
+            return new ProvidersLoaded(HasChanged: false);
+        }
+
+        var nextChange = store.NextChange;
+        await LookUpAsync(terms).WaitAsync(LoadTimeout, peer.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return new ProvidersLoaded(nextChange.IsCompleted);
+    }
+
+    private async Task LookUpAsync(IReadOnlyList<IndexKey> terms)
+    {
+        var startup = DiscoveryLimits.StartupWait - peer.Time.GetElapsedTime(_createdAt);
+        if (startup > TimeSpan.Zero && (peer.Options.Bootstrap.Count > 0 || peer.Options.JoinsNetwork))
+        {
+            await follower.FirstNeighbor.WaitAsync(startup, peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await Task.WhenAll(WaitForNeighborsAsync(_ => true), providers.LookUpAsync(terms)).ConfigureAwait(false);
+    }
+
+    // Strangers' cached tools must not hide the tools of a trusted peer whose record is missing.
+    private Task WaitForTrustedAsync() =>
+        Task.WhenAll(providers.ReadTrustedAsync(), WaitForNeighborsAsync(other => peer.Directory.IsTrusted(other.ToString()) && store.Find(other) is null));
+
+    // An unresponsive neighbor delays a search by a few round trips at most.
+    private Task WaitForNeighborsAsync(Func<PeerId, bool> includes) =>
+        Task.WhenAll(
+            follower
+                .InFlight.Where(request => includes(request.Value) && !peer.Switch.IsUnresponsive(request.Value))
+                .Select(async request =>
+                    await request.Key.WaitAsync(peer.Switch.GetHedgeDelay(request.Value) * 4, peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing)
+                )
+        );
 
     // A busy matrix must not delay discovery. On timeout, rank by words only.
     private async Task<IReadOnlyDictionary<string, MatrixMessages.Match>?> GetMatrixScoresAsync(string? query, CancellationToken cancellationToken)
@@ -99,110 +182,4 @@ internal sealed class ToolDiscovery(PeerServices peer, ToolCatalog catalog, Capa
             return null;
         }
     }
-
-    private Task QueryRegistryAsync(DiscoveryPlan plan)
-    {
-        Add(plan, DiscoveryTiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
-        return Task.CompletedTask;
-    }
-
-    private Task QueryCirclesAsync(DiscoveryPlan plan)
-    {
-        AddCircleRecords(plan);
-        return Task.CompletedTask;
-    }
-
-    private async Task QueryDhtAsync(DiscoveryPlan plan, CancellationToken cancellationToken)
-    {
-        var providers = new HashSet<PeerId> { catalog.Self };
-        var gate = new Lock();
-        await Task.WhenAll(plan.GetBuckets().Select(QueryBucketAsync)).ConfigureAwait(false);
-        if (!plan.IsSatisfied)
-        {
-            await QueryBucketAsync(ProviderBuckets.All).ConfigureAwait(false);
-        }
-
-        // A bucket also contains unrelated providers, so an unreachable provider must not delay the others.
-        async Task QueryBucketAsync(string bucket)
-        {
-            var fetches = new List<Task>();
-            try
-            {
-                await foreach (
-                    var provider in peer.Routing.FindProvidersAsync(ProviderBuckets.GetKey(bucket), MaxProviders, cancellationToken).ConfigureAwait(false)
-                )
-                {
-                    lock (gate)
-                    {
-                        if (providers.Count > MaxProviders || !providers.Add(provider.Peer))
-                        {
-                            continue;
-                        }
-                    }
-
-                    peer.Switch.AddAddresses(provider.Peer, provider.Addresses);
-                    fetches.Add(FetchAsync(provider.Peer));
-                }
-            }
-            finally
-            {
-                await Task.WhenAll(fetches).ConfigureAwait(false);
-            }
-        }
-
-        async Task FetchAsync(PeerId provider)
-        {
-            if (await fetcher.GetAsync(provider, cancellationToken).ConfigureAwait(false) is { } record)
-            {
-                lock (gate)
-                {
-                    Add(plan, DiscoveryTiers.Dht, record.Peer, record.Tools);
-                }
-            }
-        }
-    }
-
-    // Nothing is published. A provider that has just connected or changed its tools sends its record unasked, so the search waits briefly for such records.
-    private async Task QueryGossipAsync(DiscoveryPlan plan, CancellationToken cancellationToken)
-    {
-        var includeStrangers = !plan.IsSatisfied;
-        var missing = peer.Switch.ConnectedPeers.Where(other => peer.Directory.IsTrusted(other.ToString()) && store.GetAndTouch(other) is null);
-
-        // Gossip does not cross limited circuits, so these peers are asked directly. The loop below sees each record when it arrives.
-        foreach (var other in peer.Switch.LimitedPeers.OrderByDescending(other => peer.Directory.IsTrusted(other.ToString())).Take(MaxProviders))
-        {
-            fetcher.Refresh(other, LimitedRecordAgeInSearch);
-        }
-
-        await ((Task)Task.WhenAll(missing.Select(other => fetcher.GetAsync(other, cancellationToken)))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (true)
-        {
-            var nextChange = store.NextChange;
-            AddCircleRecords(plan);
-            foreach (var known in store.Current.All.Where(known => includeStrangers || peer.Directory.IsTrusted(known.Record.Peer.ToString())))
-            {
-                Add(plan, DiscoveryTiers.Gossip, known.Record.Peer, known.Record.Tools);
-            }
-
-            if (plan.IsSatisfied)
-            {
-                return;
-            }
-
-            // WaitAsync ignores the token if the next record has already arrived, which is always the case during a flood.
-            cancellationToken.ThrowIfCancellationRequested();
-            await nextChange.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    private void AddCircleRecords(DiscoveryPlan plan)
-    {
-        foreach (var record in store.CircleRecords)
-        {
-            Add(plan, DiscoveryTiers.Circle, record.Peer, record.Tools);
-        }
-    }
-
-    private void Add(DiscoveryPlan plan, string tier, PeerId provider, IEnumerable<ToolDefinition> tools) =>
-        plan.Add(tier, provider, tools, peer.Directory.GetRelation(provider.ToString()));
 }

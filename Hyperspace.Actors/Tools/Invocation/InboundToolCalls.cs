@@ -64,9 +64,6 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         }
     }
 
-    /// <summary>Waits until the tool registry is loaded, so that calls during startup do not fail with "tool not found".</summary>
-    public Task WaitUntilReadyAsync(CancellationToken cancellationToken) => catalog.Loaded.WaitAsync(cancellationToken);
-
     /// <summary>The refusal for a call that arrives while this peer is shutting down. The call has no effect.</summary>
     public static Refusal ShuttingDown { get; } = new(ErrorCodes.PeerUnreachable, "The peer is shutting down. Try again shortly.");
 
@@ -76,7 +73,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     /// </summary>
     public async Task<IDisposable?> TryBeginAsync(CancellationToken cancellationToken)
     {
-        await WaitUntilReadyAsync(cancellationToken).ConfigureAwait(false);
+        await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         return _inFlight.TryBegin();
     }
 

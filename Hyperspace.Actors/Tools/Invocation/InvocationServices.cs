@@ -25,6 +25,7 @@ internal sealed class InvocationServices(
     ToolCatalog catalog,
     CapabilityStore store,
     CapabilityFetcher fetcher,
+    CapabilityFollower follower,
     IPriceQuotes prices,
     ToolResultCache results,
     CallLog log,
@@ -109,8 +110,8 @@ internal sealed class InvocationServices(
         where T : class => AskAsync<ActorKeys.PayerChannels, T>(message, PaymentTimeout, "This peer has no payment channels, so it can only call free tools.");
 
     /// <summary>
-    /// Returns the record that lists a provider's tools. The record is fetched again if the cached copy does not list the requested tool. Returns null if no
-    /// record is available before the deadline.
+    /// Returns the record that lists a provider's tools. The record is fetched again if the cached copy is old or does not list the requested tool. The
+    /// provider of a public tool is then followed. Returns null if no record is available before the deadline.
     /// </summary>
     public async Task<PeerCapabilities?> GetCapabilityRecordAsync(PeerId provider, string tool, CancellationToken deadline)
     {
@@ -119,25 +120,25 @@ internal sealed class InvocationServices(
             return circleRecord;
         }
 
-        if (store.GetAndTouch(provider)?.Record is { } known)
+        var record = store.GetAndTouch(provider)?.Record;
+        if (record?.Find(tool) is null || record.LiveUntil <= peer.Time.GetUtcNow())
         {
-            if (known.Find(tool) is not null)
+            try
             {
-                return known;
+                record = await fetcher.FetchAsync(provider, deadline).ConfigureAwait(false) ?? record;
             }
-
-            // The tool may have been added since the record was cached.
-            store.Remove(provider);
+            catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+            {
+                return null;
+            }
         }
 
-        try
+        if (record?.Find(tool) is not null)
         {
-            return await fetcher.GetAsync(provider, deadline).ConfigureAwait(false);
+            follower.OnUsed(record);
         }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
-        {
-            return null;
-        }
+
+        return record;
     }
 
     /// <summary>Reports the outcome of a remote call to the reputation actor, if this peer has one.</summary>

@@ -19,9 +19,14 @@ internal static class MatrixMethods
                 async (Dto.MatrixSearch request, CancellationToken ct) =>
                 {
                     var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit);
-                    return ApiResults.MapAll((await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct)).Hits, hit =>
-                        ToApi(hit, request.Query)
-                    );
+                    var found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
+                    var load = new ToolCommands.LoadProviders(request.Query, [.. found.Hits.Select(hit => hit.Capability)]);
+                    if ((await actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct)).HasChanged)
+                    {
+                        found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
+                    }
+
+                    return ApiResults.MapAll(found.Hits, hit => ToApi(hit, request.Query));
                 }
             ),
             ApiMethod.Create(

@@ -55,7 +55,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         var toolForC = await RunStepAsync(
             "discover",
             () => DiscoverAsync(c, cancellationToken),
-            t => $"C finds {GetToolName(t)} on B through the {t["tier"]} for {t["price"]} USDC per call"
+            t => $"C finds {GetToolName(t)} on B for {t["price"]} USDC per call"
         );
         var agentC = new DocsAgent(c);
         var before = await RunStepAsync(
@@ -66,7 +66,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         Require(before.All(x => !x.FromExperience), "Demo failed: C had example runs before any were shared.");
         Require(DemoReport.GetSuccessRate(before) < 1, "Demo failed: C answered every question on its own, so there was nothing to learn.");
 
-        var toolForA = await RunStepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {GetToolName(t)} on B through the {t["tier"]}");
+        var toolForA = await RunStepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {GetToolName(t)} on B");
         var runsOfA = await RunStepAsync(
             "run, settle",
             () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken),
@@ -195,7 +195,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     {
         var clock = Stopwatch.StartNew();
         var found = await PollUntilAsync(
-            "discover docs-search through the DHT",
+            "discover docs-search",
             async () =>
             {
                 clock.Restart();
@@ -204,11 +204,11 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
                     new JsonObject { ["query"] = "search documents", ["capabilities"] = new JsonArray("docs") },
                     cancellationToken
                 );
-                return tools!.AsArray().FirstOrDefault(t => t!["tier"]!.GetValue<string>() == "dht");
+                return tools!.AsArray().FirstOrDefault(t => t!["provider"]!.GetValue<string>() != peer.PeerId);
             },
             cancellationToken
         );
-        _latencies[$"tool.discover through the DHT ({peer.Name})"] = clock.Elapsed.TotalMilliseconds;
+        _latencies[$"tool.discover ({peer.Name})"] = clock.Elapsed.TotalMilliseconds;
         return found;
     }
 

@@ -51,6 +51,9 @@ internal sealed class HostilePeer : IAsyncDisposable
     /// <summary>The tool's price in the capability record, or null to serve no record.</summary>
     public ulong? RecordPrice { get; set; } = Price;
 
+    /// <summary>The tools in the record that neighbors fetch when they connect.</summary>
+    public IReadOnlyList<ToolDefinition> ListedTools { get; set; } = [];
+
     public PaymentTerms Terms { get; set; }
 
     public IdentityBinding Binding { get; set; }
@@ -88,7 +91,7 @@ internal sealed class HostilePeer : IAsyncDisposable
             ));
         peer._rpc.Handle(RpcMethods.ChannelTerms, (_, _) => Once(new ChannelTermsReply { Terms = peer.Terms, Binding = peer.Binding }));
         peer._rpc.Handle(RpcMethods.ChannelStatus, (call, _) => Once(peer.Standing(ChannelQuery.Parser.ParseFrom(call.Payload.Span))));
-        peer._rpc.Handle(RpcMethods.CapabilitiesGet, (_, _) => peer.Record());
+        peer._rpc.Handle(RpcMethods.CapabilitiesGet, (call, _) => peer.Record(CapabilityRequest.Parser.ParseFrom(call.Payload.Span)));
         await network.StartAsync();
         return peer;
     }
@@ -191,9 +194,19 @@ internal sealed class HostilePeer : IAsyncDisposable
         await Stall.WaitAsync(cancellationToken);
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> Record()
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> Record(CapabilityRequest request)
     {
         await Task.CompletedTask;
+        if (request.Follow != FollowMode.None)
+        {
+            // A follower's request races with the test's script, so it gets only the tools that were set before the connection.
+            var listed = CapabilityRecords.Build(Identity, new PeerOptions { DataDirectory = "" }, [], ListedTools, [], 1);
+            yield return ListedTools.Count > 0
+                ? CapabilityRecords.Seal(Identity, listed, new HybridClock(TimeProvider.System).Next()).Bytes
+                : throw new RpcException(RpcStatus.Unimplemented, "no record");
+            yield break;
+        }
+
         Interlocked.Increment(ref _recordRequestCount);
         if (RecordPrice is not { } price)
         {

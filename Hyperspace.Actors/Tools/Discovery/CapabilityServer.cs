@@ -1,0 +1,43 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>Serves this peer's public capability record, and registers its followers.</summary>
+internal sealed class CapabilityServer(ProviderServices peer, ToolCatalog catalog, OwnRecord own, FollowerTable followers)
+{
+    /// <summary>Serves <c>capabilities.get</c>. The response is empty if the caller has the current record.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var request = Parse(call.Payload);
+        await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
+        var record = own.Current();
+        if (request.Follow is FollowMode.WhileConnected or FollowMode.InUse)
+        {
+            var isTrusted = peer.Directory.IsTrusted(call.Caller.ToString());
+            followers.Add(call.Caller, record.Sequence, request.Follow == FollowMode.InUse, isTrusted, peer.Time.GetUtcNow());
+
+            // The publisher may have announced a change before the follower was in the table.
+            record = own.Current();
+        }
+
+        yield return request.KnownSequence == record.Sequence ? ReadOnlyMemory<byte>.Empty : record.Envelope.Bytes;
+    }
+
+    private static CapabilityRequest Parse(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return CapabilityRequest.Parser.ParseFrom(payload.Span);
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {nameof(CapabilityRequest)}: {e.Message}", e);
+        }
+    }
+}

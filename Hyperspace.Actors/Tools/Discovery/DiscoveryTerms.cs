@@ -1,0 +1,80 @@
+using System.Collections.Frozen;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>Selects the search terms of providers and queries, and ranks the postings of a search. All peers must derive the same key from a word.</summary>
+internal static class DiscoveryTerms
+{
+    // The assumed number of providers. It sets how much a rare term outweighs a common one.
+    private const double AssumedProviders = 1024;
+
+    // Words that occur in the descriptions of many unrelated tools.
+    private static readonly FrozenSet<string> GenericWords = GetWords(
+            "agent all allowed also available based call complete content create current data detailed each existing find following given information input "
+                + "into list make multiple must new not one only optional other output parameter perform provide provided request response result return "
+                + "returns service single something specific specified support than then tool use used user using value via within without"
+        )
+        .ToFrozenSet(StringComparer.Ordinal);
+
+    /// <summary>Returns a provider's terms: tags, the words of names, whole names, and then the most distinctive words of each description in turn.</summary>
+    public static IReadOnlyList<IndexKey> ForProvider(IEnumerable<ToolDefinition> tools, IEnumerable<DescribedCapability> described)
+    {
+        var offers = tools
+            .Select(tool => (tool.Name, Tags: tool.Capabilities, tool.Description))
+            .Concat(described.Select(other => (other.Name, other.Tags, other.Description)))
+            .OrderBy(offer => offer.Name, StringComparer.Ordinal)
+            .ToList();
+        var terms = Interleave(offers.Select(offer => offer.Tags.Select(GetPhrase)))
+            .Concat(Interleave(offers.Select(offer => ByDistinctiveness(offer.Name))))
+            .Concat(offers.Select(offer => GetPhrase(offer.Name)))
+            .Concat(Interleave(offers.Select(offer => ByDistinctiveness(string.Join(' ', offer.Tags)))))
+            .Concat(Interleave(offers.Select(offer => ByDistinctiveness(offer.Description))));
+        return GetKeys(terms, DiscoveryLimits.MaxProviderTerms);
+    }
+
+    /// <summary>Returns the terms of a search: its tags, the whole query if it is a name, and then the most distinctive words.</summary>
+    public static IReadOnlyList<IndexKey> ForQuery(string? query, IEnumerable<string> tags)
+    {
+        var text = (query ?? "").Trim();
+        var terms = tags.Select(GetPhrase).Concat(IsName(text) ? [GetPhrase(text)] : []).Concat(ByDistinctiveness(text));
+        return GetKeys(terms, DiscoveryLimits.MaxQueryTerms);
+    }
+
+    /// <summary>Returns whether a query is a single word or identifier, which may be a tool's name.</summary>
+    public static bool IsName(string query) => ToolDefinitionValidation.IsValidName(query);
+
+    /// <summary>Returns the providers in a search's postings with the terms that they match, best first. Rare terms and several matches rank higher.</summary>
+    /// <param name="postings">The postings, without duplicates.</param>
+    /// <param name="salt">A random number that breaks ties, so that callers choose different providers and no peer ID always wins.</param>
+    public static IReadOnlyList<IGrouping<IndexKey, IndexKey>> RankProviders(IReadOnlyCollection<Posting> postings, uint salt)
+    {
+        var weights = postings.CountBy(posting => posting.Term).ToDictionary(term => term.Key, term => Math.Log(1 + (AssumedProviders / term.Value)));
+        return
+        [
+            .. postings
+                .GroupBy(posting => posting.Key, posting => posting.Term)
+                .OrderByDescending(provider => provider.Order().Sum(term => weights[term]))
+                .ThenBy(provider => provider.Key.Value ^ salt),
+        ];
+    }
+
+    // The keys are sorted, so that they do not disclose the order of the words.
+    private static List<IndexKey> GetKeys(IEnumerable<string> terms, int count) =>
+        [.. terms.Distinct(StringComparer.Ordinal).Take(count).Select(term => IndexKey.For("term", term)).Order()];
+
+    private static IEnumerable<string> GetWords(string text) => MatrixTerms.Tokenize(CapabilityIndex.SplitIdentifiers(text));
+
+    // A name of one word has the same term as that word.
+    private static string GetPhrase(string name) => string.Join(' ', GetWords(name)) is { Length: > 0 } phrase ? phrase : name.ToLowerInvariant();
+
+    // No peer knows the frequency of a word in the network. Longer words are rarer, and providers and callers both use this order.
+    private static IEnumerable<string> ByDistinctiveness(string text) =>
+        GetWords(text).Distinct(StringComparer.Ordinal).OrderBy(GenericWords.Contains).ThenByDescending(word => word.Length);
+
+    private static IEnumerable<string> Interleave(IEnumerable<IEnumerable<string>> lists) =>
+        lists.SelectMany(list => list.Index()).OrderBy(term => term.Index).Select(term => term.Item);
+}

@@ -1,0 +1,207 @@
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>The classes of peers that this peer follows, in order of preference. Each class has its own byte budget.</summary>
+internal enum FollowPriority
+{
+    /// <summary>A circle member or trusted peer, which has no budget.</summary>
+    Trusted,
+
+    /// <summary>A provider in use, a bootstrap peer or a peer on a limited circuit.</summary>
+    Preferred,
+
+    /// <summary>Any other connected peer.</summary>
+    Neighbor,
+}
+
+/// <summary>
+/// Decides whose public records this peer follows, and when it requests them: on connection, on first use, after a change, and to renew the registration. This
+/// type does no I/O and is not thread-safe.
+/// </summary>
+/// <param name="getPriority">Returns a peer's priority by its relation to this peer.</param>
+internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
+{
+    /// <summary>The estimated cost of a request and its response without a record, in bytes.</summary>
+    public const int RequestBytes = 1000;
+
+    private const int MaxFailures = 3;
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<PeerId, Entry> _peers = [];
+    private readonly DailyAllowance _preferredBytes = new(DiscoveryLimits.PreferredBytesPerDay);
+    private readonly DailyAllowance _neighborBytes = new(DiscoveryLimits.NeighborBytesPerDay);
+
+    /// <summary>The providers in use, most recently used first.</summary>
+    public IEnumerable<PeerId> InUse => _peers.Where(p => p.Value.UsedAt is not null).OrderByDescending(p => p.Value.UsedAt).Select(p => p.Key);
+
+    /// <summary>Returns whether a peer will report its changes to this peer, and its last change has been fetched.</summary>
+    public bool IsCurrent(PeerId peer, DateTimeOffset now) => _peers.GetValueOrDefault(peer) is { IsFollowed: true, IsInFlight: false } e && e.DueAt > now;
+
+    /// <summary>Records a connection. The renewal of a limited circuit is not a new connection.</summary>
+    public void OnConnected(PeerId peer, bool isLimited, DateTimeOffset now)
+    {
+        var entry = GetOrAdd(peer);
+        if (!(isLimited && entry.IsConnected))
+        {
+            entry.Restart();
+        }
+
+        (entry.IsConnected, entry.LimitedAt) = (true, isLimited ? now : null);
+    }
+
+    /// <summary>Records that the last connection to a peer has closed.</summary>
+    public void OnDisconnected(PeerId peer)
+    {
+        if (_peers.GetValueOrDefault(peer) is { UsedAt: not null } entry)
+        {
+            (entry.IsConnected, entry.LimitedAt) = (false, null);
+        }
+        else
+        {
+            _peers.Remove(peer);
+        }
+    }
+
+    /// <summary>Records a call to a provider. Returns false if the provider was already followed as one of the most recently used.</summary>
+    public bool OnUsed(PeerId peer, DateTimeOffset now)
+    {
+        var entry = GetOrAdd(peer);
+        if (now - entry.UsedAt < InitialBackoff)
+        {
+            return false;
+        }
+
+        if (entry.UsedAt is null || entry.Failures > 0)
+        {
+            entry.Restart();
+        }
+
+        entry.UsedAt = now;
+        InUse.Skip(DiscoveryLimits.MaxProvidersInUse).ToList().ForEach(EndUse);
+        return true;
+    }
+
+    /// <summary>Records that a peer's record has a new sequence number. Returns false if the number was already known, or the peer is not listed.</summary>
+    public bool OnChanged(PeerId peer, ulong sequence)
+    {
+        if (_peers.GetValueOrDefault(peer) is not { } entry || sequence <= entry.Announced)
+        {
+            return false;
+        }
+
+        (entry.Announced, entry.DueAt) = (sequence, default);
+        return true;
+    }
+
+    /// <summary>Requests a followed peer's record again, because the cached record was wrong.</summary>
+    public void OnInvalidated(PeerId peer)
+    {
+        if (_peers.GetValueOrDefault(peer) is { IsFollowed: true } entry)
+        {
+            entry.DueAt = default;
+        }
+    }
+
+    /// <summary>Removes the providers that are no longer in use, and the limited circuits that have closed.</summary>
+    public void Expire(IEnumerable<PeerId> limitedPeers, DateTimeOffset now)
+    {
+        // A circuit that has just opened may be missing from the caller's snapshot.
+        _peers.Where(p => now - p.Value.LimitedAt >= InitialBackoff).Select(p => p.Key).Except(limitedPeers).ToList().ForEach(OnDisconnected);
+        _peers.Where(p => now - p.Value.UsedAt >= DiscoveryLimits.InUseDuration).Select(p => p.Key).ToList().ForEach(EndUse);
+    }
+
+    /// <summary>Returns the requests that are due and within the budgets. Report the result of each with <see cref="OnCompleted"/>.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="isTrafficExhausted">Whether <c>--max-traffic</c> is reached. Ordinary neighbors are then not followed.</param>
+    public IReadOnlyList<(PeerId Peer, FollowMode Mode)> TakeDue(DateTimeOffset now, bool isTrafficExhausted)
+    {
+        var requests = new List<(PeerId, FollowMode)>();
+        var neighbors = _peers.Values.Count(entry => entry.Priority == FollowPriority.Neighbor && (entry.IsFollowed || entry.IsInFlight));
+        foreach (var (peer, entry) in _peers.Where(p => p.Value.DueAt <= now && !p.Value.IsInFlight && (p.Value.IsConnected || p.Value.Failures < MaxFailures)))
+        {
+            var priority = getPriority(peer);
+            entry.Priority =
+                priority == FollowPriority.Neighbor && (entry.UsedAt is not null || entry.LimitedAt is not null) ? FollowPriority.Preferred : priority;
+            var isNeighbor = entry.Priority == FollowPriority.Neighbor;
+            var isRefused = isNeighbor && (isTrafficExhausted || (!entry.IsFollowed && neighbors >= DiscoveryLimits.MaxFollowedNeighbors));
+            if (isRefused || GetAllowance(entry)?.Covers(RequestBytes, now) == false)
+            {
+                continue;
+            }
+
+            neighbors += isNeighbor && !entry.IsFollowed ? 1 : 0;
+            GetAllowance(entry)?.Spend(RequestBytes, now);
+            (entry.IsInFlight, entry.DueAt) = (true, now + DiscoveryLimits.FollowInterval);
+            requests.Add((peer, entry.UsedAt is null ? FollowMode.WhileConnected : FollowMode.InUse));
+        }
+
+        return requests;
+    }
+
+    /// <summary>Records the result of a request.</summary>
+    /// <param name="peer">The peer.</param>
+    /// <param name="bytes">The size of the response.</param>
+    /// <param name="isFollowed">Whether the response was valid. If not, the request is repeated with backoff.</param>
+    /// <param name="now">The current time.</param>
+    public void OnCompleted(PeerId peer, int bytes, bool isFollowed, DateTimeOffset now)
+    {
+        var entry = _peers.GetValueOrDefault(peer);
+
+        // One oversized response must not use up the budget.
+        (entry is null ? _neighborBytes : GetAllowance(entry))?.Spend(Math.Min(bytes, CapabilityRecords.MaxBytes), now);
+        if (entry is null)
+        {
+            return;
+        }
+
+        (entry.IsInFlight, entry.IsFollowed, entry.Failures) = (false, isFollowed, isFollowed ? 0 : entry.Failures + 1);
+        if (entry.Failures is > 0 and < MaxFailures && entry.DueAt > now)
+        {
+            entry.DueAt = now + (InitialBackoff * entry.Failures * entry.Failures);
+        }
+    }
+
+    private DailyAllowance? GetAllowance(Entry entry) =>
+        entry.Priority switch
+        {
+            FollowPriority.Trusted => null,
+            FollowPriority.Preferred => _preferredBytes,
+            _ => _neighborBytes,
+        };
+
+    private Entry GetOrAdd(PeerId peer) => _peers.TryGetValue(peer, out var entry) ? entry : _peers[peer] = new Entry();
+
+    private void EndUse(PeerId peer)
+    {
+        _peers[peer].UsedAt = null;
+        if (!_peers[peer].IsConnected)
+        {
+            _peers.Remove(peer);
+        }
+    }
+
+    private sealed class Entry
+    {
+        public bool IsConnected { get; set; }
+
+        public DateTimeOffset? LimitedAt { get; set; }
+
+        public bool IsFollowed { get; set; }
+
+        public bool IsInFlight { get; set; }
+
+        public FollowPriority Priority { get; set; } = FollowPriority.Neighbor;
+
+        public DateTimeOffset? UsedAt { get; set; }
+
+        public DateTimeOffset DueAt { get; set; }
+
+        public ulong Announced { get; set; }
+
+        public int Failures { get; set; }
+
+        public void Restart() => (DueAt, Failures) = (default, 0);
+    }
+}

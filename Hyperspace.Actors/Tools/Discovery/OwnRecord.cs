@@ -1,0 +1,149 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Multiformats;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>One of this peer's signed capability records.</summary>
+/// <param name="Content">The content, without a sequence number.</param>
+/// <param name="Sequence">The sequence number.</param>
+/// <param name="Envelope">The signed record.</param>
+/// <param name="SignedAt">The signing time.</param>
+internal sealed record SignedCapabilities(CapabilityRecord Content, ulong Sequence, SignedEnvelope Envelope, DateTimeOffset SignedAt)
+{
+    /// <summary>Whether the record lists no capabilities.</summary>
+    public bool IsEmpty => Content.Tools.Count + Content.Others.Count == 0;
+}
+
+/// <summary>
+/// Signs the records that advertise this peer's capabilities, and decides when they are published: one public record, and one for each circle that has
+/// capabilities. A record is signed again only when its content changes, and before it expires. Its sequence number is the signing time in milliseconds, so the
+/// number keeps increasing across restarts and failovers. This type is thread-safe and does no I/O.
+/// </summary>
+/// <param name="peer">The peer's services.</param>
+/// <param name="getTools">Returns the registry's current state.</param>
+/// <param name="getAddresses">Returns the addresses to advertise.</param>
+internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> getTools, Func<IEnumerable<Multiaddr>> getAddresses)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Audience, Entry> _records = [];
+    private readonly Dictionary<Audience, (SignedCapabilities Record, DateTimeOffset RenewedAt)> _published = [];
+    private (IReadOnlyList<IndexKey> Keys, DateTimeOffset SignedAt) _terms = ([], default);
+    private ulong _sequence;
+
+    /// <summary>
+    /// Whether the public record goes into the index and gossip. In circles mode it does not, because a member in public mode would forward it to strangers.
+    /// The circle records then list the public capabilities too.
+    /// </summary>
+    public bool IsBroadcast => peer.Options.Network != NetworkMode.Circles;
+
+    /// <summary>Returns this peer's public capability record, signing a new one if necessary.</summary>
+    public SignedCapabilities Current()
+    {
+        lock (_gate)
+        {
+            return GetRecord(Audience.Public);
+        }
+    }
+
+    /// <summary>Signs a digest of one of this peer's records.</summary>
+    public SignedEnvelope SealDigest(SignedCapabilities record) =>
+        CapabilityDigests.Seal(peer.Identity.Keys, record.Envelope, record.Sequence, peer.Clock.Next());
+
+    /// <summary>Returns the envelopes that are due in the index: the record if it changed or else its hourly digest, and the term list.</summary>
+    public IReadOnlyList<SignedEnvelope> TakeIndexUpdates()
+    {
+        lock (_gate)
+        {
+            if (!IsBroadcast || TakeUpdate(Audience.Public) is not { } update)
+            {
+                return [];
+            }
+
+            var (now, terms) = (peer.Time.GetUtcNow(), DiscoveryTerms.ForProvider(GetTools(Audience.Public), GetDescribed(Audience.Public)));
+            if (terms.Count == 0 || (terms.SequenceEqual(_terms.Keys) && now - _terms.SignedAt < DiscoveryLimits.TermListInterval))
+            {
+                return [update];
+            }
+
+            _terms = (terms, now);
+            return [update, ProviderIndex.SealTerms(peer.Identity.Keys, terms, peer.Clock.Next())];
+        }
+    }
+
+    /// <summary>Returns the envelopes that are due in the circles: each record that changed, or else its hourly digest.</summary>
+    public IReadOnlyList<SignedEnvelope> TakeCircleUpdates()
+    {
+        lock (_gate)
+        {
+            var circles = peer.Directory.Circles.Select(circle => circle.Audience).ToList();
+            foreach (var left in _records.Keys.Except(circles.Append(Audience.Public)).ToList())
+            {
+                _records.Remove(left);
+                _published.Remove(left);
+            }
+
+            return [.. circles.Select(TakeUpdate).OfType<SignedEnvelope>()];
+        }
+    }
+
+    private ToolRegistryState State => peer.Options.Profile == PeerProfile.Full ? getTools() : ToolRegistryState.Empty;
+
+    private SignedEnvelope? TakeUpdate(Audience audience)
+    {
+        var (now, record) = (peer.Time.GetUtcNow(), GetRecord(audience));
+        if (record.IsEmpty)
+        {
+            // An empty record is published once, to withdraw the previous record.
+            return _published.Remove(audience) ? record.Envelope : null;
+        }
+
+        var isChanged = !_published.TryGetValue(audience, out var last) || last.Record.Sequence != record.Sequence;
+        if (!isChanged && now - last.RenewedAt < DiscoveryLimits.DigestInterval)
+        {
+            return null;
+        }
+
+        _published[audience] = (record, now);
+        return isChanged ? record.Envelope : SealDigest(record);
+    }
+
+    private SignedCapabilities GetRecord(Audience audience)
+    {
+        var (now, tools, addresses) = (peer.Time.GetUtcNow(), State, getAddresses().ToList());
+        var listed = string.Join(' ', addresses);
+        var last = _records.GetValueOrDefault(audience) is { } entry && now - entry.Record.SignedAt < DiscoveryLimits.RecordLifetime / 2 ? entry : null;
+        if (last is not null && ReferenceEquals(last.Tools, tools) && last.Addresses == listed)
+        {
+            return last.Record;
+        }
+
+        // A change of another audience's tools must not cause a new record, which would also disclose that change.
+        var content = CapabilityRecords.Build(peer.Identity, peer.Options, addresses, GetTools(audience), GetDescribed(audience), sequence: 0);
+        var record = last is not null && last.Record.Content.Equals(content) ? last.Record : Seal(content, audience, now);
+        _records[audience] = new Entry(record, tools, listed);
+        return record;
+    }
+
+    private IEnumerable<ToolDefinition> GetTools(Audience audience) => State.Tools.Values.Select(t => t.Definition).Where(t => IsListed(t.Audience, audience));
+
+    private IEnumerable<DescribedCapability> GetDescribed(Audience audience) => State.Described.Values.Where(other => IsListed(other.Audience, audience));
+
+    private bool IsListed(Audience capability, Audience record) => capability == record || (capability.IsPublic && !IsBroadcast);
+
+    private SignedCapabilities Seal(CapabilityRecord content, Audience audience, DateTimeOffset now)
+    {
+        var (time, record) = (peer.Clock.Next(), content.Clone());
+        record.Sequence = _sequence = Math.Max(_sequence + 1, time.WallMs);
+        return new(content, record.Sequence, CapabilityRecords.Seal(peer.Identity, record, time, audience.IsPublic ? null : audience), now);
+    }
+
+    private sealed record Entry(SignedCapabilities Record, ToolRegistryState Tools, string Addresses);
+}

@@ -1,0 +1,96 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Keys;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>Defines how capability records, digests and term lists are stored in the index and read from it.</summary>
+internal static class ProviderIndex
+{
+    // Peer keys have 32 bits, so a few peers can share a key.
+    private const int MaxPeersPerKey = 4;
+    private const int MaxTermListBytes = 2048;
+
+    /// <summary>The index rules for capability records.</summary>
+    public static IndexKind Records { get; } =
+        new(EnvelopeTypes.Capabilities, (envelope, _) => CapabilityRecords.Read(envelope, out string _) is null ? null : new(GetKey(envelope.Author)))
+        {
+            MaxAge = DiscoveryLimits.RecordLifetime,
+            MaxRecordBytes = CapabilityRecords.MaxBytes,
+            MaxRecordsPerKey = MaxPeersPerKey,
+            MaxStoreBytes = 32 << 20,
+        };
+
+    /// <summary>The index rules for digests, which are returned before records.</summary>
+    public static IndexKind Digests { get; } =
+        new(EnvelopeTypes.CapabilityDigest, (envelope, _) => CapabilityDigests.Read(envelope) is null ? null : new(GetKey(envelope.Author)) { Priority = 1 })
+        {
+            MaxAge = DiscoveryLimits.DigestLifetime,
+            MaxRecordBytes = CapabilityDigests.MaxBytes,
+            MaxRecordsPerKey = MaxPeersPerKey,
+        };
+
+    /// <summary>The index rules for term lists.</summary>
+    public static IndexKind TermLists { get; } =
+        new(EnvelopeTypes.CapabilityTerms, (envelope, _) => PlaceTerms(envelope))
+        {
+            MaxAge = DiscoveryLimits.TermListLifetime,
+            MaxRecordBytes = MaxTermListBytes,
+            MaxRecordsPerKey = DiscoveryLimits.MaxProvidersPerTerm,
+            MaxStoreBytes = 16 << 20,
+        };
+
+    /// <summary>Returns the key of a provider's record and digest.</summary>
+    public static IndexKey GetKey(PeerId provider) => IndexKey.For("peer", provider.ToString());
+
+    /// <summary>Signs a term list.</summary>
+    public static SignedEnvelope SealTerms(KeyPair author, IEnumerable<IndexKey> terms, HybridTime time) =>
+        SignedEnvelope.Seal(
+            author,
+            EnvelopeTypes.CapabilityTerms,
+            new CapabilityTerms { Terms = { terms.Select(term => term.Value) } }.ToByteArray(),
+            time,
+            DiscoveryLimits.TermListLifetime
+        );
+
+    /// <summary>Returns a request for providers' records and digests that omits the cached records.</summary>
+    public static IndexQuery CreateQuery(IReadOnlyList<IndexKey> keys, IEnumerable<PeerCapabilities> cached) =>
+        new(keys, keys.Count * (CapabilityRecords.MaxBytes + (MaxPeersPerKey * CapabilityDigests.MaxBytes))) { KnownIds = [.. cached.Select(r => r.Id)] };
+
+    /// <summary>Returns each provider's newest record in a response, renewed by its digest. Records that a digest shows to be outdated are omitted.</summary>
+    /// <param name="envelopes">The verified envelopes of the response.</param>
+    /// <param name="cached">The cached records that the request omitted.</param>
+    public static IReadOnlyList<PeerCapabilities> Resolve(IReadOnlyList<SignedEnvelope> envelopes, IEnumerable<PeerCapabilities> cached)
+    {
+        var digests = envelopes.Select(CapabilityDigests.Read).OfType<ProviderDigest>().ToLookup(digest => digest.Peer);
+        return
+        [
+            .. envelopes
+                .Select(envelope => CapabilityRecords.Read(envelope, out _))
+                .OfType<PeerCapabilities>()
+                .Concat(cached.Where(record => digests.Contains(record.Peer)))
+                .OrderByDescending(record => record.Sequence)
+                .DistinctBy(record => record.Peer)
+                .Where(record => digests[record.Peer].All(digest => digest.Sequence <= record.Sequence))
+                .Select(record => digests[record.Peer].Aggregate(record, (renewed, digest) => digest.Renew(renewed))),
+        ];
+    }
+
+    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope)
+    {
+        try
+        {
+            return CapabilityTerms.Parser.ParseFrom(envelope.Payload.Span).Terms is { Count: > 0 and <= DiscoveryLimits.MaxProviderTerms } terms
+                ? new(GetKey(envelope.Author)) { Terms = [.. terms.Distinct().Select(term => new IndexKey(term))] }
+                : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+}

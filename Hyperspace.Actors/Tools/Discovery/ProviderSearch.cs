@@ -1,0 +1,163 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>Looks up search terms in the index, and loads the records of the best providers into the store. This type is thread-safe.</summary>
+/// <param name="peer">The peer's services.</param>
+/// <param name="store">The store of records.</param>
+/// <param name="fetcher">Reads records from the index.</param>
+/// <param name="isFollowed">Returns whether a provider reports its changes to this peer.</param>
+/// <param name="traffic">The budget for background traffic.</param>
+/// <param name="salt">A random number that breaks ties between providers.</param>
+internal sealed class ProviderSearch(
+    PeerServices peer,
+    CapabilityStore store,
+    CapabilityFetcher fetcher,
+    Func<PeerId, bool> isFollowed,
+    ITrafficBudget traffic,
+    uint salt
+)
+{
+    private const int MaxRememberedQueries = 1024;
+    private const int MaxConcurrentLookups = 64;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Task> _inFlight = [];
+    private readonly Dictionary<string, DateTimeOffset> _searched = [];
+    private readonly DailyAllowance _refreshes = new(DiscoveryLimits.MaxRefreshesPerDay);
+    private Dictionary<PeerId, DateTimeOffset> _trustedReads = [];
+
+    /// <summary>Returns whether a lookup of the same terms completed within <see cref="DiscoveryLimits.RefreshInterval"/>.</summary>
+    public bool IsRecent(IReadOnlyList<IndexKey> terms)
+    {
+        lock (_gate)
+        {
+            return _searched.TryGetValue(GetName(terms), out var at) && peer.Time.GetUtcNow() - at < DiscoveryLimits.RefreshInterval;
+        }
+    }
+
+    /// <summary>Starts a lookup in the background, unless the same lookup is recent or a budget is spent.</summary>
+    public void Refresh(IReadOnlyList<IndexKey> terms)
+    {
+        if (terms.Count == 0 || IsRecent(terms) || traffic.IsExhausted || !HasNeighbors)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            var now = peer.Time.GetUtcNow();
+            if (!_inFlight.ContainsKey(GetName(terms)) && _refreshes.Covers(1, now))
+            {
+                _refreshes.Spend(1, now);
+                _ = LookUpAsync(terms);
+            }
+        }
+    }
+
+    /// <summary>Looks up some terms. The task completes when the index peers have responded. Concurrent lookups of the same terms are shared.</summary>
+    public Task LookUpAsync(IReadOnlyList<IndexKey> terms)
+    {
+        var name = GetName(terms);
+        lock (_gate)
+        {
+            return _inFlight.TryGetValue(name, out var lookup) ? lookup
+                : terms.Count == 0 || _inFlight.Count >= MaxConcurrentLookups ? Task.CompletedTask
+                : _inFlight[name] = Task.Run(() => RunAsync(name, terms));
+        }
+    }
+
+    /// <summary>
+    /// Reads the records of the individually trusted peers that are neither connected nor cached, so that a stranger's cached tool does not hide theirs. Each
+    /// peer is read at most once per <see cref="DiscoveryLimits.FollowInterval"/>.
+    /// </summary>
+    public Task ReadTrustedAsync()
+    {
+        if (!HasNeighbors)
+        {
+            return Task.CompletedTask;
+        }
+
+        var (now, connected) = (peer.Time.GetUtcNow(), peer.Switch.ConnectedPeers);
+        var missing = GetTrusted().Where(other => !connected.Contains(other) && !(store.Find(other)?.Record.LiveUntil > now)).ToList();
+        lock (_gate)
+        {
+            _trustedReads = _trustedReads.Where(read => now - read.Value < DiscoveryLimits.FollowInterval).ToDictionary();
+            missing = [.. missing.Where(other => !_trustedReads.ContainsKey(other)).Take(DiscoveryLimits.MaxTrustedReads - _trustedReads.Count)];
+            missing.ForEach(other => _trustedReads[other] = now);
+        }
+
+        return missing.Count == 0 ? Task.CompletedTask : fetcher.ReadIndexAsync([.. missing.Select(ProviderIndex.GetKey)]);
+    }
+
+    private bool HasNeighbors => peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count > 0;
+
+    private static string GetName(IReadOnlyList<IndexKey> terms) => string.Join(' ', terms.Select(term => term.Value));
+
+    private IEnumerable<PeerId> GetTrusted() => Parse(peer.Directory.TrustedPeers.Where(id => peer.Directory.GetRelation(id) == PeerRelation.Trusted));
+
+    private static IEnumerable<PeerId> Parse(IEnumerable<string> ids) => ids.Select(id => PeerId.TryParse(id, out var other) ? other : null).OfType<PeerId>();
+
+    private async Task RunAsync(string name, IReadOnlyList<IndexKey> terms)
+    {
+        var isComplete = false;
+        try
+        {
+            var hasNeighbors = HasNeighbors;
+            isComplete = await LoadAsync(terms).ConfigureAwait(false) && hasNeighbors;
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _inFlight.Remove(name);
+                if (isComplete)
+                {
+                    _searched[name] = peer.Time.GetUtcNow();
+                }
+
+                if (_searched.Count > MaxRememberedQueries)
+                {
+                    _searched.Remove(_searched.MinBy(query => query.Value).Key);
+                }
+            }
+        }
+    }
+
+    private async Task<bool> LoadAsync(IReadOnlyList<IndexKey> terms)
+    {
+        var postings = await peer.Index.SearchAsync(terms, CancellationToken.None).ConfigureAwait(false);
+        var (now, self) = (peer.Time.GetUtcNow(), ProviderIndex.GetKey(peer.Identity.PeerId));
+        var cached = store.Current.All.ToLookup(known => known.Record.Key);
+        var trusted = GetTrusted().Concat(Parse(peer.Directory.Circles.SelectMany(circle => circle.Members))).Select(ProviderIndex.GetKey).ToHashSet();
+        var candidates = DiscoveryTerms
+            .RankProviders(postings.Items, salt)
+            .Where(provider => provider.Key != self && !cached[provider.Key].Any(known => IsCurrent(known, provider)))
+            .Select(provider => provider.Key)
+            .OrderByDescending(trusted.Contains);
+
+        // Postings outlive their providers, and index peers can invent them.
+        var isComplete = postings.IsComplete;
+        foreach (var keys in candidates.Chunk(DiscoveryLimits.MaxProvidersPerRead).Take(DiscoveryLimits.MaxReadsPerSearch))
+        {
+            var records = await fetcher.ReadIndexAsync(keys).ConfigureAwait(false);
+            isComplete &= records.IsComplete;
+            if (records.Items.Count > 0)
+            {
+                break;
+            }
+        }
+
+        return isComplete;
+
+        // A posting for a term that the cached record lacks shows that the provider has changed.
+        bool IsCurrent(CachedCapabilities known, IEnumerable<IndexKey> matched) =>
+            known.Record.LiveUntil > now
+            && (now - known.ReceivedAt < DiscoveryLimits.RefreshInterval || isFollowed(known.Record.Peer))
+            && !matched.Except(DiscoveryTerms.ForProvider(known.Record.Tools, known.Record.Described)).Any();
+    }
+}
