@@ -9,4 +9,7 @@ public sealed record Refusal(string Code, string Message)
     /// Machine-readable details as a JSON object. In a JSON-RPC error, these properties are added to the error's <c>data</c> object, next to <c>code</c>.
     /// </summary>
     public string? Data { get; init; }
+
+    /// <summary>Whether a tool call failed before it was sent, so that the provider neither ran the tool nor was paid.</summary>
+    public bool IsUnsent { get; init; }
 }

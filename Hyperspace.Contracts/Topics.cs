@@ -217,6 +217,9 @@ public static class RpcMethods
     /// <summary>Reports progress on a task. Unary: <c>TaskProgress</c> → empty.</summary>
     public const string TaskProgress = "task.progress";
 
+    /// <summary>Checks that a worker's peer is alive while it runs a step. Unary: empty → empty.</summary>
+    public const string TaskHeartbeat = "task.heartbeat";
+
     /// <summary>Cancels a task. Unary: <c>TaskCancel</c> → empty.</summary>
     public const string TaskCancel = "task.cancel";
 

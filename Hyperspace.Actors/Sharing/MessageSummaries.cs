@@ -39,7 +39,7 @@ internal static class MessageSummaries
                 [
                     .. MemoryPutRequest.Parser.ParseFrom(message.Payload).Envelopes.SelectMany(record => RecordSummaries.Describe(record.Memory, self)),
                 ],
-                Medium.Request => [DescribeRequest(name, message.Payload, isRecipientTrusted)],
+                Medium.Request => [DescribeRequest(name, message.Payload, isRecipientTrusted), .. DescribeOpening(name, message.Payload)],
                 Medium.Response => [DescribeResponse(name, message.Request, message.Payload)],
                 Medium.HttpRequest => [Summary.FromContent(SharedKinds.Fetch, $"{name} {Decode(message.Payload)}")],
                 Medium.HttpPayment => [Summary.FromContent(SharedKinds.Fetch, $"{name} with a payment {Decode(message.Payload)}")],
@@ -74,8 +74,7 @@ internal static class MessageSummaries
                 var stream = ToolStreamRequest.Parser.ParseFrom(payload);
                 return DescribeCall(stream.Tool, stream.Params, stream.RequestId);
             case RpcMethods.ChannelOpen:
-                var terms = OpenChannel.Parser.ParseFrom(payload).Terms ?? new ChannelTerms();
-                return new(SharedKinds.Payment, $"Channel with a deposit of {RecordSummaries.FormatAmount(terms.DepositMicro, terms.Currency)}");
+                return DescribeChannel(OpenChannel.Parser.ParseFrom(payload).Terms ?? new ChannelTerms());
             case RpcMethods.ChannelVoucher:
                 var payment = VoucherPayment.Parser.ParseFrom(payload);
                 return Summary.FromContent(SharedKinds.Payment, $"Voucher for {RecordSummaries.FormatAmount(payment.AmountMicro, payment.Memo)}");
@@ -87,6 +86,20 @@ internal static class MessageSummaries
                 return Summary.FromContent(SharedKinds.Task, $"Progress: {progress.Progress}", progress.TaskId);
         }
     }
+
+    private static Summary[] DescribeOpening(string method, byte[] payload)
+    {
+        var opening = method switch
+        {
+            RpcMethods.ToolInvoke => ToolInvocation.Parser.ParseFrom(payload).Opening,
+            RpcMethods.ToolStream => ToolStreamRequest.Parser.ParseFrom(payload).Opening,
+            _ => null,
+        };
+        return opening?.Terms is { } terms ? [DescribeChannel(terms)] : [];
+    }
+
+    private static Summary DescribeChannel(ChannelTerms terms) =>
+        new(SharedKinds.Payment, $"Channel with a deposit of {RecordSummaries.FormatAmount(terms.DepositMicro, terms.Currency)}");
 
     private static Summary DescribeResponse(string method, byte[] request, byte[] frame)
     {

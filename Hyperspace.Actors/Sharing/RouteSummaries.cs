@@ -43,6 +43,7 @@ internal static class RouteSummaries
             RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),
             RpcMethods.IndexSearch => new(SharedKinds.Search, "Index search by 12-bit prefixes of term hashes"),
             RpcMethods.IndexGet => new(SharedKinds.Search, "Index read by the hash of a peer, public tool or public task type"),
+            RpcMethods.TaskHeartbeat => new(SharedKinds.Task, "Heartbeats to the worker of a running step"),
             RpcMethods.TaskCancel => new(SharedKinds.Task, "Task cancellation"),
             _ => new(SharedKinds.Sync, $"Request {method}"),
         };

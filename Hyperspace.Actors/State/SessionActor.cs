@@ -107,6 +107,17 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return;
         }
 
+        if (command is SessionCommands.Abandon abandon)
+        {
+            if (_state?.IdempotentOperations.GetValueOrDefault(abandon.IdempotencyKey)?.Reserved is { ChannelKey: { } channel } payment)
+                _registry
+                    .Get<ActorKeys.PayerChannels>()
+                    .Forward(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId));
+            else
+                Sender.Tell(new Refusal(ErrorCodes.NotFound, $"The session has no paid call with idempotency key '{abandon.IdempotencyKey}'."));
+            return;
+        }
+
         if (command is SessionCommands.Resolve resolve && _state is not null)
             Self.Tell(new PollPayment(resolve.ReservationId, _options.InitialResolveDelay));
 

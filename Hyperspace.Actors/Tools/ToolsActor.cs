@@ -21,6 +21,13 @@ internal sealed class ToolsActor : HandlerActor
     {
         Receive<ToolCommands.Invoke>(invoke => StartCall((id, _) => ToolCall.Create(services, invoke, id), invoke.Timeout));
         Receive<ToolCommands.Stream>(stream => StartCall((id, replyTo) => ToolStreamCall.Create(services, stream, id, replyTo), stream.Timeout));
+        Receive<ToolCommands.Abort>(abort =>
+        {
+            foreach (var call in Context.GetChildren())
+            {
+                call.Tell(abort);
+            }
+        });
         Receive<Terminated>(_ => _inFlightCalls--);
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.LoadProviders>(discovery.Forward);

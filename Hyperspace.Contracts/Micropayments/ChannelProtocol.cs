@@ -47,7 +47,22 @@ public static class PayerChannelCommands
         /// rejected with PAYMENT_OVER_DEPOSIT.
         /// </summary>
         public bool IsDepositOnly { get; init; }
+
+        /// <summary>
+        /// Whether the sender delivers <see cref="VoucherSigned.Opening"/> with the voucher. The first channel to a payee then needs no separate request. If
+        /// the payee rejects such a voucher with CHANNEL_NOT_FOUND, report the outcome and pay again.
+        /// </summary>
+        public bool CanCarryOpening { get; init; }
     }
+
+    /// <summary>Reports that the payee started a stream whose voucher carried the channel opening, so the channel is open. No reply is sent.</summary>
+    public sealed record ConfirmOpening(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
+
+    /// <summary>
+    /// Records that this peer will not use the result of a call, because it lost contact with the payee. Every later status query for the call requests a
+    /// refund. This command is idempotent. Replies with <see cref="PayerChannelView"/> once the change is persisted.
+    /// </summary>
+    public sealed record Abandon(ChannelKey ChannelKey, string RequestId, SessionId SessionId) : IPayerChannelMessage;
 
     /// <summary>
     /// Opens a payment channel with the given deposit. For an on-chain channel, the deposit is first paid into the escrow, and then the payee is asked to
@@ -147,7 +162,11 @@ public enum PaymentOutcome
 }
 
 /// <summary>A voucher that has been persisted and signed.</summary>
-public sealed record VoucherSigned(string RequestId, Voucher Voucher, Amount Price);
+public sealed record VoucherSigned(string RequestId, Voucher Voucher, Amount Price)
+{
+    /// <summary>The channel opening to send with the voucher, or null if the payee has confirmed the channel.</summary>
+    public OpenChannel? Opening { get; init; }
+}
 
 /// <summary>The outcome and cost of a request's payment. The cost is zero if the payment was rejected or refunded.</summary>
 public sealed record PaymentStatus(string RequestId, PaymentOutcome Outcome, Amount Cost)
@@ -226,7 +245,11 @@ public static class ChannelListCommands
     /// credit. The request is approved if the payer's total of such deposits stays within its credit limit. The command is persisted and idempotent. Replies
     /// with <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
     /// </summary>
-    public sealed record AdmitPayee(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
+    public sealed record AdmitPayee(ChannelId ChannelId, string PayerPeerId, Amount Deposit)
+    {
+        /// <inheritdoc cref="PayeeChannelCommands.Open.MustBeFirst"/>
+        public bool MustBeFirst { get; init; }
+    }
 
     /// <summary>
     /// Frees the credit that a payer was using for a channel that is now closed. The amount that the payer still owes (in micro-units) continues to count

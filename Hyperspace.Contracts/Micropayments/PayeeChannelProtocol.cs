@@ -27,7 +27,14 @@ public static class PayeeChannelCommands
     /// <param name="PayerBinding">Proof that the payer address in the terms belongs to the requesting peer.</param>
     /// <param name="RequiresEscrow">Whether the escrow must hold the deposit. If false, the channel may be backed by credit.</param>
     public sealed record Open(ChannelId ChannelId, PayerId PayerPeerId, ChannelTerms Terms, IdentityBinding PayerBinding, bool RequiresEscrow = false)
-        : IPayeeChannelMessage;
+        : IPayeeChannelMessage
+    {
+        /// <summary>
+        /// Whether to reject the channel if the payer ever had another one in the same currency. A payer that does not know of that channel was restored from a
+        /// backup and must reconcile first.
+        /// </summary>
+        public bool MustBeFirst { get; init; }
+    }
 
     /// <summary>
     /// Starts accepting payments on a channel that a payer has already created in the escrow contract of a configured chain. The channel must pay this peer's
@@ -91,6 +98,12 @@ public static class PayeeChannelCommands
 
         /// <summary>The result of the call, including the signed record of its refund. Null if the result was lost.</summary>
         public PaidOutcome? Outcome { get; init; }
+
+        /// <summary>
+        /// Whether the payer reported that it lost contact and never used the result. On a credit channel, a served call is then refunded too, but only within
+        /// the daily allowance.
+        /// </summary>
+        public bool IsAbandoned { get; init; }
     }
 
     /// <summary>

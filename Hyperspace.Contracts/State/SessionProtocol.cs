@@ -93,6 +93,13 @@ public static class SessionCommands
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
+    /// Requests a refund for the call with an idempotency key, because its result will not be used. Replies with
+    /// <see cref="Micropayments.PayerChannelView"/> once the channel has persisted the request, or with a NOT_FOUND <see cref="Refusal"/> if the call has no
+    /// payment.
+    /// </summary>
+    public sealed record Abandon(SessionId SessionId, string IdempotencyKey) : ISessionMessage;
+
+    /// <summary>
     /// Stores the result of an operation after that result, first recorded as lost, has been recovered. Later <see cref="LookUpIdempotencyKey"/> commands
     /// return this result. The operation's step in the session's trace is replaced, but the cost stays the same. Has no effect if the result is already known.
     /// Replies with <see cref="SessionView"/>.

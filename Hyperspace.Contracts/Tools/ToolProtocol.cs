@@ -253,6 +253,9 @@ public static class ToolCommands
         public string? Traceparent { get; init; }
     }
 
+    /// <summary>Ends the running calls that have an idempotency key, as if their deadline had passed. No reply is sent.</summary>
+    public sealed record Abort(SessionId SessionId, string IdempotencyKey);
+
     /// <summary>
     /// Calls a local or remote streaming tool, paying per token from the session's budget. The actor that sent this command receives the tokens in
     /// <see cref="StreamedTokens"/> batches. That actor must reply to each batch with <see cref="TokensAcknowledged"/> before the next batch is sent. The final

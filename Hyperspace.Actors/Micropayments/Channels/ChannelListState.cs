@@ -90,6 +90,10 @@ internal sealed partial record ChannelListState
         {
             _ when known && before.Payer != admit.PayerPeerId => (null, Refuse("The channel belongs to a different payer.")),
             _ when known && admit.Deposit.MicroUnits <= before.Credit.MicroUnits => (null, null),
+            _ when !known && admit.MustBeFirst && Credit.ContainsKey((admit.PayerPeerId, admit.Deposit.Currency)) => (
+                null,
+                Refuse("The payer already has channels to this peer. Reconcile them with channel.terms first.")
+            ),
             _ when !known && Payees.Count >= (isStrangerCredit ? ChannelLimits.MaxChannelsForStrangers : ChannelLimits.MaxChannels) => (
                 null,
                 Refuse("This peer has reached its channel limit. Use another provider.")

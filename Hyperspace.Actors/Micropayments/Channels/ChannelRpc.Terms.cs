@@ -54,6 +54,16 @@ internal sealed partial class ChannelRpc
         CancellationToken cancellationToken
     )
     {
+        // Only an open channel can void a request. Otherwise a delayed call could still open the channel and be charged after it was reported as unpaid.
+        if (
+            channelsQuery.Requests is [var first, ..]
+            && ToFirstOpen(channelsQuery.Opening, first.ChannelId, caller) is { } open
+            && await AskAsync<PayeeChannelView>(open, cancellationToken).ConfigureAwait(false) is { Refusal.Code: not ErrorCodes.ChannelRefused } failed
+        )
+        {
+            throw Unexpected(failed);
+        }
+
         foreach (var request in channelsQuery.Requests.Take(ChannelLimits.MaxRequestsQueried))
         {
             if (await FindStatusAsync(request, caller, cancellationToken).ConfigureAwait(false) is not { Value: { } standing })

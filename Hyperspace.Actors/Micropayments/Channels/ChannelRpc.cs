@@ -62,6 +62,14 @@ internal sealed partial class ChannelRpc(
             RequestRunning = view.RequestRunning,
         };
 
+    /// <summary>Returns the command for an opening that arrived with a voucher, or null if the opening is absent, malformed or for another channel.</summary>
+    public static PayeeChannelCommands.Open? ToFirstOpen(OpenChannel? opening, ByteString channelId, PayerId caller) =>
+        opening is { Terms: { } channel, Binding: { } binding, Funded: false }
+        && ChannelIds.AreWellFormed(channel)
+        && channelId.Span.SequenceEqual(ChannelIds.Compute(channel))
+            ? new PayeeChannelCommands.Open(ChannelIds.ToId(channelId.Span), caller, channel, binding) { MustBeFirst = true }
+            : null;
+
     private static void Serve<TRequest>(
         IRpc rpc,
         string method,
@@ -111,7 +119,11 @@ internal sealed partial class ChannelRpc(
         object message = query.RequestId.Length > 0 ? new PayeeChannelCommands.Resolve(id, caller, query.RequestId) : new PayeeChannelCommands.Get(id, null);
         return await AskAsync<PayeeChannelView>(message, cancellationToken).ConfigureAwait(false) switch
         {
-            { Value: { RequestLost: true } view } when refunds && view.PayerPeerId == caller => await RefundLostCallAsync(view, query, cancellationToken)
+            { Value: { } view } when refunds && view.PayerPeerId == caller && (view.RequestLost || IsAbandoned(view, query)) => await RefundLostCallAsync(
+                    view,
+                    query,
+                    cancellationToken
+                )
                 .ConfigureAwait(false),
             { Value: { } view } when view.PayerPeerId == caller => (await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false)).Standing,
             { IsRefused: false } or { Refusal.Code: ErrorCodes.ChannelNotFound } => new ChannelStanding { ChannelId = query.ChannelId },
@@ -119,16 +131,22 @@ internal sealed partial class ChannelRpc(
         };
     }
 
+    private static bool IsAbandoned(PayeeChannelView view, ChannelQuery query) =>
+        query.Abandoned && view is { RequestPaid: true, RequestRunning: false, RequestRefund: null };
+
     /// <summary>
-    /// Refunds a paid call that was interrupted when this peer's process stopped. This happens when the payer asks for the call's status. A payer asks only if
-    /// it received no result, so the call is treated as failed.
+    /// Refunds a paid call that the payer abandoned, or that was interrupted when this peer's process stopped. This happens when the payer asks for the call's
+    /// status. A payer asks only if it received no result, so the call is treated as failed.
     /// </summary>
     private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {
         var now = new HybridTime((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), 0);
         var record = CallRefunds.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, view.RequestCost, receipt: null, now);
         await AskAsync<CallRefunded>(
-                new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, view.RequestCost, record.Bytes.ToArray()),
+                new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, view.RequestCost, record.Bytes.ToArray())
+                {
+                    IsAbandoned = !view.RequestLost,
+                },
                 CancellationToken.None
             )
             .ConfigureAwait(false);

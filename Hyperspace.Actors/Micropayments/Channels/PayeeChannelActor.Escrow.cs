@@ -154,7 +154,10 @@ internal sealed partial class PayeeChannelActor
                 }
         );
         var (admit, admitted) = (
-            new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, new Amount(creditMicro, currency)),
+            new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, new Amount(creditMicro, currency))
+            {
+                MustBeFirst = command is PayeeChannelCommands.Open { MustBeFirst: true },
+            },
             new Admitted(command, escrow)
         );
         var admitting = creditMicro > 0 && _payee.Quotas.IsStranger(payer.Value) ? AdmitStrangerAsync(admit, admitted) : AdmitAsync(admit, admitted);

@@ -16,6 +16,9 @@ internal sealed partial class PayeeChannelActor
     // The approximate size of a journal row and its index entries, without the text that the payer chooses.
     private const ulong RowBytes = 400;
 
+    // Shared by concurrent first vouchers, which all carry the same opening.
+    private Task<Refusal?>? _openingQuota;
+
     private bool UsesStrangerCredit => !State.OnChain && _payee.Quotas.IsStranger(State.PayerPeerId.Value);
 
     private static ulong EstimateBytes(ulong rows, string requestId, string? memo = null) =>
@@ -96,8 +99,12 @@ internal sealed partial class PayeeChannelActor
     private async Task<Reply<Admitted>> AdmitStrangerAsync(ChannelListCommands.AdmitPayee admit, Admitted admitted)
     {
         // The channel and the channel list each write a row. An opening also counts its large terms and the two rows of the close.
-        var rows = admitted.Command is PayeeChannelCommands.TopUp ? 2UL : 6UL;
-        return await _payee.Quotas.StrangerJournal.TakeAsync(rows * RowBytes).ConfigureAwait(false) switch
+        var journal = _payee.Quotas.StrangerJournal;
+        var taken =
+            admitted.Command is PayeeChannelCommands.TopUp ? journal.TakeAsync(2 * RowBytes).AsTask()
+            : _openingQuota is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result: null } ? _openingQuota
+            : _openingQuota = journal.TakeAsync(6 * RowBytes).AsTask();
+        return await taken.ConfigureAwait(false) switch
         {
             null => await AdmitAsync(admit, admitted).ConfigureAwait(false),
             { Code: ErrorCodes.StrangerQuotaExceeded } exceeded => new Refusal(ErrorCodes.ChannelRefused, exceeded.Message),

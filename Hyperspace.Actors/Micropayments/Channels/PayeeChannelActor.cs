@@ -130,7 +130,9 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 break;
             case PayeeChannelEvents.Refunded refunded:
                 Context.System.Report(new MoneyRefunded(ToAmount(refunded.AmountMicro)));
-                if (UsesStrangerCredit)
+
+                // A stranger could otherwise receive results without using the allowance.
+                if (UsesStrangerCredit && !refunded.WasServed)
                 {
                     _payee.Quotas.StrangerCredit.Refund(refunded.AmountMicro);
                 }

@@ -52,7 +52,11 @@ internal static class PayeeChannelEvents
     /// <param name="AmountMicro">The refunded amount.</param>
     /// <param name="Record">The signed refund record for the payer.</param>
     /// <param name="Tool">The tool that failed, or null if unknown.</param>
-    public sealed record Refunded(string RequestId, ulong AmountMicro, ByteString Record, string? Tool = null) : CallEnded;
+    public sealed record Refunded(string RequestId, ulong AmountMicro, ByteString Record, string? Tool = null) : CallEnded
+    {
+        /// <summary>Whether the call was served and then abandoned by the payer. This value is not persisted.</summary>
+        public bool WasServed { get; init; }
+    }
 
     /// <summary>A paid request was served.</summary>
     public sealed record Delivered(string RequestId) : CallEnded;

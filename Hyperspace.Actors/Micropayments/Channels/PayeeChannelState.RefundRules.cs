@@ -24,7 +24,8 @@ internal sealed partial record PayeeChannelState
             return new PayeeDecision(null, new CallRefunded(ChannelId, refund.RequestId, refund.Amount, before.ToByteArray()));
         }
 
-        if (request.IsDelivered)
+        // The payer may have the result. That risk is accepted only from a payer that is already trusted to pay its debt.
+        if (request.IsDelivered && !(refund.IsAbandoned && request.ForRun && !OnChain))
         {
             return Refuse(ErrorCodes.AlreadyServed, "The call was already served.");
         }
@@ -35,11 +36,15 @@ internal sealed partial record PayeeChannelState
                 new PayeeChannelEvents.Refunded(refund.RequestId, refund.Amount.MicroUnits, ByteString.CopyFrom(refund.Record), refund.Tool)
                 {
                     Outcome = refund.Outcome,
+                    WasServed = request.IsDelivered,
                 },
                 new CallRefunded(ChannelId, refund.RequestId, refund.Amount, refund.Record)
             );
     }
 
-    /// <summary>Returns whether the payer's total refunds, including the given refund, are no more than it has paid for successful calls.</summary>
-    public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
+    /// <summary>
+    /// Returns whether the payer's total refunds, including the given refund, are no more than it has paid for successful calls. The refund of an abandoned
+    /// call is never covered.
+    /// </summary>
+    public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => !refund.IsAbandoned && CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
 }

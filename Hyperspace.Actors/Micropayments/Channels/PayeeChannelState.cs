@@ -163,6 +163,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
             {
                 SpentMicro = SpentMicro - e.AmountMicro,
                 CallRefundsMicro = CallRefundsMicro + e.AmountMicro,
+                ServedMicro = ServedMicro - (Requests.TryGet(e.RequestId, out var served) && served.IsDelivered ? Math.Min(e.AmountMicro, ServedMicro) : 0),
                 Requests = Requests.TryGet(e.RequestId, out var failed)
                     ? Requests.With(e.RequestId, failed with { IsDelivered = true, Refund = e.Record })
                     : Requests,

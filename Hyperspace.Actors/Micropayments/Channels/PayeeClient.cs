@@ -61,13 +61,8 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
         );
 
     /// <summary>Asks the payee whether a request was paid. If the answer is no, the payee will also reject any later payment for that request.</summary>
-    public Task<(ChannelStanding? Reply, string? Failure)> GetStatusAsync(string payeePeerId, byte[] channelId, string requestId) =>
-        CallAsync(
-            payeePeerId,
-            RpcMethods.ChannelStatus,
-            new ChannelQuery { ChannelId = ByteString.CopyFrom(channelId), RequestId = requestId },
-            ChannelStanding.Parser
-        );
+    public Task<(ChannelStanding? Reply, string? Failure)> GetStatusAsync(string payeePeerId, ChannelQuery query) =>
+        CallAsync(payeePeerId, RpcMethods.ChannelStatus, query, ChannelStanding.Parser);
 
     /// <summary>Sends a voucher directly to the payee.</summary>
     public Task<(VoucherPaymentReply? Reply, string? Failure)> PayAsync(string payeePeerId, VoucherPayment payment) =>

@@ -145,19 +145,9 @@ internal sealed partial class PayerChannelActor
 
     private async Task<IOpeningResult> OpenAsync(IActorRef list, ChannelKey key, ChannelTerms terms, bool funded)
     {
-        try
+        if (await ListAsync(list, key).ConfigureAwait(false) is { } unlisted)
         {
-            if (await list.Ask<object>(new ChannelListCommands.AddPayer(key), ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal unlisted)
-            {
-                return new OpenFailed(unlisted, IsRefusedByPayee: false);
-            }
-        }
-        catch (AskTimeoutException)
-        {
-            return new OpenFailed(
-                new Refusal(ErrorCodes.Timeout, "The actor that tracks this peer's payment channels did not respond in time. Nothing was signed. Try again."),
-                IsRefusedByPayee: false
-            );
+            return unlisted;
         }
 
         if (funded && await _payer.Escrow.OpenAsync(terms).ConfigureAwait(false) is { } unfunded)

@@ -110,6 +110,12 @@ internal sealed partial class PayerChannelActor
         }
     }
 
+    private void Abandon(PayerChannelCommands.Abandon abandon)
+    {
+        AwaitRefund(abandon.RequestId, abandon.SessionId);
+        CommitAndReply(State.Abandoned.Contains(abandon.RequestId) ? null : new PayerChannelEvents.Abandoned(abandon.RequestId), State.ToView());
+    }
+
     /// <param name="first">The payee's first status report for the current channel.</param>
     private void AwaitMissedRefunds(ChannelStanding first)
     {
@@ -143,25 +149,37 @@ internal sealed partial class PayerChannelActor
         if (!_isReconciled)
         {
             _pendingQueries[requestId] = sessionId;
+            EndOpening(requestId);
             Reconcile();
             return;
         }
 
         // Any failure leaves the outcome unknown, so the query is retried.
-        QueryPayeeAsync(State.Payee, ChannelIds.Compute(terms), requestId, sessionId)
+        QueryPayeeAsync(State.Payee, State.CreateStatusQuery(terms, requestId), sessionId)
             .PipeTo(Self, failure: _ => new RequestStatus(requestId, null, sessionId));
     }
 
-    private async Task<RequestStatus> QueryPayeeAsync(string payee, byte[] channelId, string requestId, SessionId? sessionId) =>
-        (await _payer.Payees.GetStatusAsync(payee, channelId, requestId).ConfigureAwait(false)).Reply is { } standing
-            ? new(requestId, standing, sessionId, standing.CallRefundsMicro)
-            : new(requestId, null, sessionId);
+    private async Task<RequestStatus> QueryPayeeAsync(string payee, ChannelQuery query, SessionId? sessionId) =>
+        (await _payer.Payees.GetStatusAsync(payee, query).ConfigureAwait(false)).Reply is { } standing
+            ? new(query.RequestId, standing, sessionId, standing.CallRefundsMicro, query.Abandoned)
+            : new(query.RequestId, null, sessionId);
 
     /// <summary>
     /// Handles the payee's report on whether a request was paid. A report of "unpaid" is final, because the payee rejects any later payment for that request.
     /// </summary>
     private void OnStatus(RequestStatus status)
     {
+        if (State.IsOpeningWithVouchers && State.IsCurrentChannel(status.PayeeStanding))
+        {
+            ConfirmOpening(status.RequestId);
+        }
+
+        if (!status.WasAbandoned && State.Abandoned.Contains(status.RequestId))
+        {
+            // The query did not request the refund yet, so its response is not final.
+            status = status with { PayeeStanding = null };
+        }
+
         var sessionId = status.SessionId
             ?? State.InFlight.GetValueOrDefault(status.RequestId)?.SessionId
             ?? State.AwaitedRefunds.GetValueOrDefault(status.RequestId);
@@ -307,6 +325,12 @@ internal sealed partial class PayerChannelActor
             ReplyToWaiters(resolved.RequestId, outcome);
         }
 
+        if (resolved.Accepted)
+        {
+            ConfirmOpening(resolved.RequestId);
+        }
+
+        EndOpening(resolved.RequestId);
         _inFlight.Remove(resolved.RequestId);
         if (resolved is { Accepted: true, HeldMicro: 0 })
         {
@@ -345,6 +369,11 @@ internal sealed partial class PayerChannelActor
     /// A message with the payee's answer about whether a request was paid. The message also includes the total refunded on that request's payment channel.
     /// </summary>
     // Polling a permanently unreachable payee must not prevent passivation.
-    private sealed record RequestStatus(string RequestId, ChannelStanding? PayeeStanding, SessionId? SessionId, ulong? RefundsMicro = null)
-        : INotInfluenceReceiveTimeout;
+    private sealed record RequestStatus(
+        string RequestId,
+        ChannelStanding? PayeeStanding,
+        SessionId? SessionId,
+        ulong? RefundsMicro = null,
+        bool WasAbandoned = false
+    ) : INotInfluenceReceiveTimeout;
 }

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <content>
 /// Reconciles the journal with the payee, because the journal may be older after a restore from backup. The payee is queried once per process, before
-/// anything is signed. The same query resolves in-flight vouchers and requests credit.
+/// anything is signed for a known channel. The same query resolves in-flight vouchers and requests credit.
 /// </content>
 internal sealed partial class PayerChannelActor
 {
@@ -51,10 +51,12 @@ internal sealed partial class PayerChannelActor
     /// </summary>
     private void Reconcile()
     {
-        if (!_isOpening)
+        _firstVoucher = FirstVoucherPhase.Ended;
+        if (!_isOpening && _runningOpenings.Count == 0)
         {
             _isOpening = true;
             var query = State.CreateReconciliationQuery();
+            query.Opening = CreateOpening();
             ReconcileAsync(State, query).PipeTo(Self, failure: e => new ChannelsReported(query, null, new Refusal(ErrorCodes.PeerUnreachable, e.Message)));
         }
     }
@@ -139,7 +141,8 @@ internal sealed partial class PayerChannelActor
                         RequestRunning = status.RequestRunning,
                     },
                     sessionId,
-                    status.CallRefundsMicro
+                    status.CallRefundsMicro,
+                    request.Abandoned
                 )
             );
         }
@@ -156,11 +159,16 @@ internal sealed partial class PayerChannelActor
 
         (_isReconciled, _isOpening) = (true, false);
         Commit(missingEvents, () => _payer.Reconciled.TryAdd(State.ChannelKey, true), _ => { });
+        if (State is { IsOpeningWithVouchers: true, InFlight.IsEmpty: true })
+        {
+            CommitDeferred(new PayerChannelEvents.Withdrawn());
+        }
+
         ResumePostponed(new CreditReceived(reply.Credit));
     }
 
     /// <summary>Resumes the queries, commands and payments that were postponed until the payer had checked its records against the payee's.</summary>
-    private void ResumePostponed(CreditReceived credit)
+    private void ResumePostponed(CreditReceived? credit)
     {
         foreach (var (requestId, sessionId) in TakePendingQueries())
         {

@@ -46,6 +46,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         Command<MeteringCommands.EndStream>(EndStream);
         Command<PayerChannelCommands.Resolve>(resolve => ReplyWithOutcome(resolve.RequestId, resolve.SessionId, includeRefunds: true));
         Command<PayerChannelCommands.ApplyRefund>(ApplyRefund);
+        Command<PayerChannelCommands.Abandon>(Abandon);
         Command<PayerChannelCommands.Get>(_ => CommitAndReply(null, State.ToView()));
         Command<PayerChannelCommands.GetHistory>(_ => CommitAndReply(null, State.GetHistory()));
         Command(AfterReconciliation<PayerChannelCommands.Send>(Send));
@@ -54,6 +55,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         Command<ChannelsReported>(OnChannelsReported);
         RegisterSpendingHandlers();
         RegisterOpenHandlers();
+        RegisterFirstVoucherHandlers();
         RegisterTopUpHandlers();
         RegisterCloseHandlers();
     }
@@ -171,7 +173,11 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     {
         if (IsReconciliationDue)
         {
-            Reconcile();
+            if (!TryOpenWithVouchers())
+            {
+                Reconcile();
+            }
+
             return;
         }
 
@@ -302,7 +308,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
             : new Refusal(ErrorCodes.NotFound, $"No payment was found for request {requestId}.");
 
     private VoucherSigned SignVoucher(ChannelTerms terms, string requestId, ulong priceMicro, ulong cumulativeMicro) =>
-        new(requestId, _signer.Sign(terms, cumulativeMicro), ToAmount(priceMicro));
+        new(requestId, _signer.Sign(terms, cumulativeMicro), ToAmount(priceMicro)) { Opening = CreateOpening() };
 
     private Amount ToAmount(ulong micro) => new(micro, State.Terms is { } terms ? Currency.Parse(terms.Currency) : Currency.Usdc);
 

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The persisted events of the payer's side of a channel. Amounts are in micro-units.</summary>
 internal static class PayerChannelEvents
 {
-    /// <summary>A channel was proposed. The payer sends the open request after this event is persisted.</summary>
+    /// <summary>A channel was proposed. The payer sends the opening, alone or with a voucher, after this event is persisted.</summary>
     /// <param name="PayeePeerId">The payee's peer ID.</param>
     /// <param name="Terms">The channel's terms, including the deposit.</param>
     /// <param name="Funded">Whether the deposit is transferred to the escrow first.</param>
@@ -18,7 +18,7 @@ internal static class PayerChannelEvents
     /// <summary>The payee opened the proposed channel.</summary>
     public sealed record Confirmed;
 
-    /// <summary>The proposed channel was abandoned because it could not be opened. No voucher was signed.</summary>
+    /// <summary>The proposed channel was abandoned because it could not be opened. The payee accepted no voucher for it.</summary>
     public sealed record Withdrawn;
 
     /// <summary>A voucher was issued. From now on the voucher may reach the payee, so this peer must assume that it owes the amount.</summary>
@@ -58,6 +58,9 @@ internal static class PayerChannelEvents
     /// <param name="RequestId">The request ID of the call.</param>
     /// <param name="SessionId">The session that paid for the call, if any.</param>
     public sealed record RefundAwaited(string RequestId, SessionId? SessionId = null);
+
+    /// <summary>The payer gave up on a call's result, so its status queries for the call request a refund.</summary>
+    public sealed record Abandoned(string RequestId);
 
     /// <summary>The payee denied a refund that the payer was waiting for (see <see cref="RefundAwaited"/>).</summary>
     public sealed record RefundDenied(string RequestId);

@@ -72,6 +72,7 @@ internal static class PayerChannelJournal
             )
             .Map<PayerChannelEvents.RefundAwaited, Journal.RefundAwaited>("refund-awaited:1", ToMessage, ToRecord)
             .Map<PayerChannelEvents.RefundDenied, Journal.RefundDenied>("refund-denied:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
+            .Map<PayerChannelEvents.Abandoned, Journal.CallAbandoned>("call-abandoned:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
             .Map<PayerChannelEvents.TopUpBegun, Journal.TopUpBegun>("top-up-begun:1", e => new() { DepositMicro = e.DepositMicro }, m => new(m.DepositMicro))
             .Map<PayerChannelEvents.TopUpEnded, Journal.TopUpEnded>("top-up-ended:1", e => new() { DepositMicro = e.DepositMicro }, m => new(m.DepositMicro))
             .Map<PayerChannelEvents.ClosingBegun, Journal.PayerClosingBegun>("payer-closing-begun:1", _ => new(), _ => new())
@@ -137,6 +138,7 @@ internal static class PayerChannelJournal
             Forgot = state.Requests.HasEvicted,
             AwaitedRefunds = { state.AwaitedRefunds.Select(a => ToMessage(new PayerChannelEvents.RefundAwaited(a.Key, a.Value))) },
             LastPaid = { state.LastPaid.Select(ToMessage) },
+            Abandoned = { state.Abandoned },
             Contradictions = (uint)state.Contradictions,
             CallRefundsMicro = state.CallRefundsMicro,
             Used =
@@ -194,6 +196,7 @@ internal static class PayerChannelJournal
                 InFlightMicro = inFlight.Aggregate(0UL, (sum, f) => sum + f.PriceMicro),
                 Contradictions = (int)m.Contradictions,
                 CallRefundsMicro = m.CallRefundsMicro,
+                Abandoned = [.. m.Abandoned],
                 LastPaid = [.. m.LastPaid.Select(ToRecord)],
                 AwaitedRefunds = m.AwaitedRefunds.Select(ToRecord).ToImmutableDictionary(a => a.RequestId, a => a.SessionId, StringComparer.Ordinal),
                 EarlierChannels = [.. m.Used.Select(u => ToRecord(u, ChannelTerms.Parser.ParseFrom(u.Terms)))],

@@ -57,6 +57,7 @@ internal sealed partial record PayerChannelState
                 $"Channel {ToView().ChannelId} to this payee is already open. Use it, top it up, or close it first."
             ),
             _ when Funded => FundingInProgress,
+            _ when !InFlight.IsEmpty => new Refusal(ErrorCodes.Conflict, "A payment is opening a channel to this payee. List the channels again shortly."),
             _ when Contradictions > MaxContradictions => new Refusal(
                 ErrorCodes.ChannelRefused,
                 "This payee has repeatedly reported a voucher as rejected and later counted it as paid. "

@@ -66,6 +66,12 @@ internal sealed partial record PayerChannelState
             && Terms.Token.Equals(pay.Terms.Token)
             && Terms.Escrow.Equals(pay.Terms.Escrow)
             && Terms.ChainId == pay.Terms.ChainId;
+        if (IsOpeningWithVouchers)
+        {
+            // A rejected opening is never repeated under the same channel ID, because a delayed voucher would become valid.
+            return InFlight.IsEmpty ? new PayDecision.QueryCredit() : new PayDecision.Wait();
+        }
+
         if (!IsOpen)
         {
             return sameTerms && pay.Price.MicroUnits <= DepositMicro ? new PayDecision.Open()
@@ -97,6 +103,31 @@ internal sealed partial record PayerChannelState
                     $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel."
                 )
             : new PayDecision.QueryCredit();
+    }
+
+    /// <summary>
+    /// Decides whether a payment can carry the opening of the first channel to this payee. The deposit assumes the payee's published credit limit. Returns no
+    /// voucher if the payee must be queried first, and no proposal if the channel is already proposed.
+    /// </summary>
+    /// <param name="pay">The payment.</param>
+    /// <param name="payer">This peer's wallet address.</param>
+    /// <param name="random">32 random bytes for the salt.</param>
+    /// <param name="depositMicro">The preferred deposit.</param>
+    public (PayerChannelEvents.Proposed? Proposed, PayDecision.Issue? Issue) DecideOpeningVoucher(
+        PayerChannelCommands.Pay pay,
+        ReadOnlySpan<byte> payer,
+        ReadOnlySpan<byte> random,
+        ulong depositMicro
+    )
+    {
+        if (!pay.CanCarryOpening || IsOpen || Funded || !EarlierChannels.IsEmpty || Validate(pay) is not null)
+        {
+            return default;
+        }
+
+        var proposed = Terms is null ? Propose(pay, payer, random, Math.Min(Math.Max(depositMicro, pay.Price.MicroUnits), pay.Terms.MaxCreditMicro)) : null;
+        var opened = (proposed is null ? this : Apply(proposed)) with { IsOpen = true };
+        return opened.Decide(pay) is PayDecision.Issue issue ? (proposed, issue) : default;
     }
 
     /// <summary>

@@ -23,15 +23,19 @@ internal sealed partial record PayerChannelState
         var requests = InFlight.Keys.Concat(AwaitedRefunds.Keys.Where(id => !InFlight.ContainsKey(id))).Where(id => GetTerms(id) is not null);
         return new ChannelsQuery
         {
-            Requests =
-            {
-                requests
-                    .Take(ChannelLimits.MaxRequestsQueried)
-                    .Select(id => new ChannelQuery { ChannelId = ByteString.CopyFrom(ChannelIds.Compute(GetTerms(id)!)), RequestId = id }),
-            },
+            Requests = { requests.Take(ChannelLimits.MaxRequestsQueried).Select(id => CreateStatusQuery(GetTerms(id)!, id)) },
             Closed = { EarlierChannels.Where(used => used.IsClosed).Select(used => ByteString.CopyFrom(ChannelIds.Compute(used.Terms))) },
         };
     }
+
+    /// <summary>Creates the query for the status of a request that was paid over the channel with the specified terms.</summary>
+    public ChannelQuery CreateStatusQuery(ChannelTerms terms, string requestId) =>
+        new()
+        {
+            ChannelId = ByteString.CopyFrom(ChannelIds.Compute(terms)),
+            RequestId = requestId,
+            Abandoned = Abandoned.Contains(requestId),
+        };
 
     /// <summary>
     /// Returns whether the payee's report about a channel must be verified on chain. Verification is required if the channel is missing from the journal. It is

@@ -63,6 +63,12 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     /// </summary>
     public ImmutableArray<PayerChannelEvents.RefundAwaited> LastPaid { get; init; } = [];
 
+    /// <summary>The request IDs of the most recently abandoned calls, oldest first.</summary>
+    public ImmutableList<string> Abandoned { get; init; } = [];
+
+    /// <summary>Whether vouchers were signed for a channel that the payee has not confirmed. Those vouchers carry the channel opening.</summary>
+    public bool IsOpeningWithVouchers => !IsOpen && Vouchers > 0;
+
     /// <summary>The earlier channels to the same payee in the same currency, oldest first.</summary>
     public ImmutableList<EarlierChannel> EarlierChannels { get; init; } = [];
 
@@ -86,6 +92,8 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 Terms = e.Terms,
                 Funded = e.Funded,
                 DepositMicro = e.Terms.DepositMicro,
+                SignedMicro = 0,
+                Vouchers = 0,
             },
             PayerChannelEvents.Confirmed => this with { IsOpen = true },
             PayerChannelEvents.Withdrawn when EarlierChannels is [.., { IsClosed: false } last] => this with
@@ -100,7 +108,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 DepositMicro = last.DepositMicro,
                 Funded = last.Funded,
             },
-            PayerChannelEvents.Withdrawn => this with { Terms = null, Funded = false, DepositMicro = 0 },
+            PayerChannelEvents.Withdrawn => this with { Terms = null, Funded = false, DepositMicro = 0, SignedMicro = 0, Vouchers = 0 },
             PayerChannelEvents.VoucherIssued e => this with
             {
                 InFlight = InFlight.SetItem(e.RequestId, e),
@@ -136,6 +144,10 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             PayerChannelEvents.Refunded e when Requests.TryGet(e.RequestId, out var failed) => ApplyRefund(e, failed),
             PayerChannelEvents.RefundAwaited e => this with { AwaitedRefunds = AwaitedRefunds.SetItem(e.RequestId, e.SessionId) },
             PayerChannelEvents.RefundDenied e => this with { AwaitedRefunds = AwaitedRefunds.Remove(e.RequestId) },
+            PayerChannelEvents.Abandoned e => this with
+            {
+                Abandoned = (Abandoned.Count < ChannelLimits.MaxAwaitedRefunds ? Abandoned : Abandoned.RemoveAt(0)).Add(e.RequestId),
+            },
             PayerChannelEvents.TopUpBegun e => this with { ToppingUpMicro = e.DepositMicro },
             PayerChannelEvents.TopUpEnded e => this with { ToppingUpMicro = 0, DepositMicro = e.DepositMicro },
             PayerChannelEvents.ClosingBegun => this with { IsClosing = true },

@@ -70,6 +70,7 @@ internal static class PayerPostings
                 : null,
             PayerChannelEvents.RefundAwaited
             or PayerChannelEvents.RefundDenied
+            or PayerChannelEvents.Abandoned
             or PayerChannelEvents.TopUpBegun
             or PayerChannelEvents.ClosingBegun
             or PayerChannelEvents.ClosingRefused => new Posting(book),

@@ -109,6 +109,9 @@ internal sealed class InvocationServices(
     public Task<Reply<T>> AskChannelAsync<T>(IPayerChannelMessage message)
         where T : class => AskAsync<ActorKeys.PayerChannels, T>(message, PaymentTimeout, "This peer has no payment channels, so it can only call free tools.");
 
+    /// <summary>Sends a message that has no reply to the actor of an outgoing payment channel.</summary>
+    public void TellChannel(IPayerChannelMessage message) => registry.Get<ActorKeys.PayerChannels>().Tell(message, ActorRefs.NoSender);
+
     /// <summary>
     /// Returns the record that lists a provider's tools. The record is fetched again if the cached copy is old or does not list the requested tool. The
     /// provider of a public tool is then followed. Returns null if no record is available before the deadline.

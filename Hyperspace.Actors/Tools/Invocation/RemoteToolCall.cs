@@ -132,9 +132,19 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             return;
         }
 
-        var signed = await Services
-            .AskChannelAsync<VoucherSigned>(new PayerChannelCommands.Pay(key, RequestId, price, terms, binding, Command.SessionId, name))
-            .ConfigureAwait(false);
+        var pay = new PayerChannelCommands.Pay(key, RequestId, price, terms, binding, Command.SessionId, name) { CanCarryOpening = true };
+        await SignAndCallAsync(pay, respond, deadline, stopping).ConfigureAwait(false);
+    }
+
+    private async Task SignAndCallAsync(
+        PayerChannelCommands.Pay pay,
+        Action<Reply<InvocationResult>> respond,
+        CancellationToken deadline,
+        CancellationToken stopping
+    )
+    {
+        var (key, price) = (pay.ChannelKey, pay.Price);
+        var signed = await Services.AskChannelAsync<VoucherSigned>(pay).ConfigureAwait(false);
         if (signed.Value is not { Voucher: { } voucher })
         {
             if (signed.Refusal is { Code: ErrorCodes.PaymentPending } pending)
@@ -146,7 +156,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
                 return;
             }
 
-            respond(await ReleaseAsync(signed.Refusal ?? new Refusal(ErrorCodes.Internal, "The payment channel returned no voucher.")).ConfigureAwait(false));
+            var unsigned = signed.Refusal ?? new Refusal(ErrorCodes.Internal, "The payment channel returned no voucher.");
+            respond(await ReleaseAsync(unsigned with { IsUnsent = true }).ConfigureAwait(false));
             return;
         }
 
@@ -157,7 +168,15 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             return;
         }
 
-        var attempt = await AttemptAsync(voucher, price, deadline).ConfigureAwait(false);
+        var attempt = await AttemptAsync(voucher, price, deadline, opening: signed.Value.Opening).ConfigureAwait(false);
+        if (signed.Value.Opening is not null && pay.CanCarryOpening && attempt is { Receipt: null, Refused.Code: ErrorCodes.ChannelNotFound })
+        {
+            // The payee grants less credit, knows of an earlier channel, or ignored the opening. The channel actor now queries it before signing.
+            await ReportPaymentAsync(key, PaymentOutcome.Refused).ConfigureAwait(false);
+            await SignAndCallAsync(pay with { CanCarryOpening = false }, respond, deadline, stopping).ConfigureAwait(false);
+            return;
+        }
+
         if (attempt.Refused is not null)
         {
             // A refusal may mean that the price changed after the record was cached.
@@ -356,7 +375,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             : AlreadyServed(earlierCall);
     }
 
-    private Task<RemoteCallAttempt> AttemptAsync(Voucher? voucher, Amount price, CancellationToken deadline, bool retry = false) =>
+    private Task<RemoteCallAttempt> AttemptAsync(Voucher? voucher, Amount price, CancellationToken deadline, bool retry = false, OpenChannel? opening = null) =>
         RemoteCallAttempt.SendAsync(
             Services.Peer.Rpc,
             provider,
@@ -366,6 +385,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
                 Tool = name,
                 Params = Command.Params,
                 Voucher = voucher,
+                Opening = opening,
                 Agreed = voucher is null ? null : ToolDescriptors.ToWire(new ToolPrice(price)),
                 ToEnd = Command.IdempotencyKey is not null,
             },
@@ -408,6 +428,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             ? failure with
             {
                 Message = $"{failure.Message} Nothing was paid.",
+                IsUnsent = attempt.IsUnsent,
             }
             : attempt.ToRefusal(fallbackMessage);
 

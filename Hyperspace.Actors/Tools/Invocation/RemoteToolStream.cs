@@ -158,6 +158,7 @@ internal sealed class RemoteToolStream(
             Tool = name,
             Params = Command.Params,
             Voucher = signed.Voucher,
+            Opening = signed.Opening,
             LimitMicro = payment.AuthorizedAmount.MicroUnits,
             Agreed = ToolDescriptors.ToWire(price),
         };
@@ -182,10 +183,11 @@ internal sealed class RemoteToolStream(
             .ConfigureAwait(false);
         if (status.Value is { Outcome: not PaymentOutcome.Unknown } known)
         {
-            if (error is { Code: ErrorCodes.PriceChanged } && known.Cost.IsZero && !_hasRefreshedTerms)
+            var isOpeningRejected = signed.Opening is not null && error is { Code: ErrorCodes.ChannelNotFound };
+            if (error is not null && known.Cost.IsZero && (isOpeningRejected || (error.Code == ErrorCodes.PriceChanged && !_hasRefreshedTerms)))
             {
-                // Retry once. The provider's record is fetched again and has the current price.
-                _hasRefreshedTerms = true;
+                // Retry once for each cause. The provider's record is fetched again, and the channel actor queries the payee before it signs again.
+                _hasRefreshedTerms |= !isOpeningRejected;
                 _chargedMicro = null;
                 await ReleaseAsync(error).ConfigureAwait(false);
                 RenewRequestId();
@@ -268,10 +270,12 @@ internal sealed class RemoteToolStream(
         }
         catch (RpcException e) when (e.Status == RpcStatus.PermissionDenied && _tokenCount == 0)
         {
+            _chargedMicro = 0;
             return new Refusal(ErrorCodes.OperationDenied, $"The provider denied the call: {e.Message}");
         }
         catch (RpcException e)
         {
+            _chargedMicro = e.IsUnsent ? 0 : _chargedMicro;
             return deadline.IsCancellationRequested
                 ? TimedOut("The stream")
                 : new Refusal(

@@ -37,6 +37,7 @@ internal sealed class StreamPayment(
     private readonly CancellationTokenSource _limitReached = new();
     private readonly List<Task> _pendingSends = [];
     private long _paidTokens;
+    private bool _isOpening;
 
     /// <summary>The total amount that has been authorized for the stream so far, across all signed vouchers.</summary>
     public Amount AuthorizedAmount { get; private set; } = Amount.Zero(tool.Price.Currency);
@@ -53,7 +54,7 @@ internal sealed class StreamPayment(
     /// <summary>Canceled when the daily spending limit stops a voucher. <see cref="Failure"/> then holds the refusal.</summary>
     public CancellationToken LimitReached => _limitReached.Token;
 
-    /// <summary>Opens the channel if necessary and signs the first voucher. Returns a <see cref="Refusal"/> if no voucher was signed.</summary>
+    /// <summary>Signs the first voucher, which may carry the channel opening. Returns a <see cref="Refusal"/> if no voucher was signed.</summary>
     public async Task<Reply<VoucherSigned>> BeginAsync(PaymentTerms payment, IdentityBinding binding)
     {
         _paidTokens = GetAffordableTokens(terms.TokensAhead);
@@ -67,15 +68,24 @@ internal sealed class StreamPayment(
         }
 
         var signed = await services
-            .AskChannelAsync<VoucherSigned>(new PayerChannelCommands.Pay(channelKey, requestId, first, payment, binding, terms.SessionId, IsStream: true))
+            .AskChannelAsync<VoucherSigned>(
+                new PayerChannelCommands.Pay(channelKey, requestId, first, payment, binding, terms.SessionId, IsStream: true) { CanCarryOpening = true }
+            )
             .ConfigureAwait(false);
-        (AuthorizedAmount, VoucherCount) = (first, 1);
+        (AuthorizedAmount, VoucherCount, _isOpening) = (first, 1, signed.Value?.Opening is not null);
         return signed;
     }
 
     /// <summary>Signs and sends vouchers that prepay the next tokens of the stream.</summary>
     public async Task PayAheadAsync(long received, CancellationToken cancellationToken)
     {
+        if (_isOpening)
+        {
+            // The stream's outcome is reported only at its end, and other operations on the channel must not wait for that.
+            _isOpening = false;
+            services.TellChannel(new PayerChannelCommands.ConfirmOpening(channelKey, requestId));
+        }
+
         var target = GetAffordableTokens(received + terms.TokensAhead);
         while (Failure is null && (target - _paidTokens >= terms.TokensPerVoucher || (target > _paidTokens && target < received + terms.TokensAhead)))
         {

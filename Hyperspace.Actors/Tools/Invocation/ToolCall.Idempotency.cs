@@ -24,6 +24,9 @@ internal abstract partial class ToolCall
             ? "Check the session's trace for the outcome."
             : "Retry with the same idempotencyKey to get the result. The call will not be run or charged again.";
 
+    /// <summary>Returns whether this call has the specified idempotency key in the specified session.</summary>
+    public bool HasKey(SessionId session, string key) => command.SessionId == session && command.IdempotencyKey == key;
+
     /// <summary>
     /// Retrieves the result of the earlier call with id <see cref="RequestId"/>. Used when that result is not in this peer's cache. Returns an
     /// <see cref="InvocationResult"/>, or a refusal if the result is unavailable.

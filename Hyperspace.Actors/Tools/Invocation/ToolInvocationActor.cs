@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
@@ -31,6 +32,13 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
         Receive<DeadlinePassed>(_ =>
             Respond(new Refusal(ErrorCodes.Timeout, $"The call timed out after {_timeout.TotalMilliseconds:0} ms. {_call.RetryAdvice}"))
         );
+        Receive<ToolCommands.Abort>(abort =>
+        {
+            if (_call.HasKey(abort.SessionId, abort.IdempotencyKey))
+            {
+                _deadline.CancelAfter(TimeSpan.Zero);
+            }
+        });
         Receive<Ended>(ended =>
         {
             if (ended.Failure is { } failure)

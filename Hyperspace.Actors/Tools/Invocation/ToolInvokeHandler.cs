@@ -274,6 +274,12 @@ internal sealed partial class ToolInvokeHandler(
 
         try
         {
+            if (ChannelRpc.ToFirstOpen(request.Opening, request.Voucher.ChannelId, new(call.Caller.ToString())) is { } open)
+            {
+                // If the opening is rejected, the voucher fails with CHANNEL_NOT_FOUND, and the payer learns the reason from channel.terms.
+                await channels.Ask<object>(open, AcceptTimeout).ConfigureAwait(false);
+            }
+
             var channelId = ChannelIds.ToId(request.Voucher.ChannelId.Span);
             var accept = new PayeeChannelCommands.Accept(channelId, new(call.Caller.ToString()), request.RequestId, request.Voucher, price)
             {

@@ -324,6 +324,12 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
     /// </summary>
     private async Task<Refusal?> AdmitAsync(PayerId payer, ChannelId channelId, ToolStreamRequest request, Amount firstCharge)
     {
+        if (ChannelRpc.ToFirstOpen(request.Opening, request.Voucher.ChannelId, payer) is { } open)
+        {
+            // If the opening is rejected, the voucher fails with CHANNEL_NOT_FOUND, and the payer learns the reason from channel.terms.
+            await AskChannelAsync<PayeeChannelView>(open).ConfigureAwait(false);
+        }
+
         var reply = await AcceptVoucherAsync(channelId, payer, request.Voucher, firstCharge.MicroUnits).ConfigureAwait(false);
         if (reply.Value is not VoucherAccepted)
         {

@@ -26,6 +26,7 @@ public class ChannelJournalTests
         ),
         ["refund-awaited:1"] = (new PayerChannelEvents.RefundAwaited("r", new SessionId("s")), "0a0172120173"),
         ["refund-denied:1"] = (new PayerChannelEvents.RefundDenied("r"), "0a0172"),
+        ["call-abandoned:1"] = (new PayerChannelEvents.Abandoned("r"), "0a0172"),
         ["top-up-begun:1"] = (new PayerChannelEvents.TopUpBegun(300), "08ac02"),
         ["top-up-ended:1"] = (new PayerChannelEvents.TopUpEnded(300), "08ac02"),
         ["payer-closing-begun:1"] = (new PayerChannelEvents.ClosingBegun(), ""),

@@ -103,6 +103,80 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Concurrent_first_vouchers_open_one_channel_without_a_request_to_the_payee()
+    {
+        _window = 8;
+        await _payer.DisposeAsync();
+        _payer = await StartAsync(ChannelPair.Payer, rpc => _payerRpc = rpc);
+        var signed = await Task.WhenAll(Enumerable.Range(0, 8).Select(i => PayWithOpeningAsync($"r{i}", 10)));
+        Assert.All(await Task.WhenAll(signed.Select(DeliverAsync)), reply => Assert.IsType<VoucherAccepted>(reply));
+        await Task.WhenAll(signed.Select(s => ReportAsync(s.RequestId, PaymentOutcome.Accepted)));
+
+        var next = await PayWithOpeningAsync("next", 10);
+        Assert.Equal((90UL, null, 0), (next.Voucher.CumulativeMicro, next.Opening, _network.Calls));
+        Assert.Equal(80UL, Assert.Single((await TotalsAsync(_payee)).Receiving).Spent.MicroUnits);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task First_voucher_has_a_final_outcome_after_a_payer_restart(bool wasDelivered)
+    {
+        var first = await PayWithOpeningAsync("a", 100);
+        if (wasDelivered)
+        {
+            Assert.IsType<VoucherAccepted>(await DeliverAsync(first));
+        }
+
+        await _payer.RestartAsync();
+        Assert.Equal(wasDelivered ? PaymentOutcome.Accepted : PaymentOutcome.Refused, (await ResolveAsync("a")).Outcome);
+
+        // A delayed or replayed call changes nothing.
+        Assert.Equal(wasDelivered, await DeliverAsync(first) is VoucherAccepted);
+        Assert.Equal(first.Voucher.ChannelId, (await PayAndServeAsync("b", 50)).Voucher.ChannelId);
+        await CloseAndCheckAsync(wasDelivered ? 150UL : 50, wasDelivered ? 850UL : 950);
+    }
+
+    [Fact]
+    public async Task Rejected_opening_falls_back_to_the_reported_credit_and_stays_invalid()
+    {
+        Task<object> LimitAsync(ulong micro) =>
+            _payee
+                .Get<ActorKeys.Channels>()
+                .Ask<object>(new CreditCommands.SetLimit(ChannelPair.PayerId.Value, Currency.Usdc, Amount.MicroUsdc(micro)), EngineFixture.Timeout);
+        await LimitAsync(300);
+        var first = await PayWithOpeningAsync("a", 100);
+        Assert.Equal(ErrorCodes.ChannelNotFound, Assert.IsType<VoucherRefused>(await DeliverAsync(first)).Code);
+        await ReportAsync("a", PaymentOutcome.Refused);
+        Assert.Null((await PayAndServeAsync("a", 100)).Opening);
+
+        await LimitAsync(5_000);
+        Assert.IsType<VoucherRefused>(await DeliverAsync(first));
+        await CloseAndCheckAsync(100, 200);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Abandoned_call_costs_nothing_when_the_payee_returns_after_a_payer_restart(bool wasServed)
+    {
+        var signed = await PayWithOpeningAsync("a", 100);
+        _network.Reachable = false;
+        await Payer.Ask<PayerChannelView>(new PayerChannelCommands.Abandon(ChannelPair.Key, "a", new("s")), EngineFixture.Timeout);
+        await _payer.RestartAsync();
+        if (wasServed)
+        {
+            var accepted = Assert.IsType<VoucherAccepted>(await DeliverAsync(signed));
+            await _payee.Get<ActorKeys.PayeeChannels>().Ask<object>(new PayeeChannelCommands.Delivered(accepted.ChannelId, "a"), EngineFixture.Timeout);
+        }
+
+        _network.Reachable = true;
+        var status = await Eventually.PollAsync(() => ResolveAsync("a"), known => known.Outcome != PaymentOutcome.Unknown);
+        Assert.Equal((0UL, wasServed ? 100UL : 0), (status.Cost.MicroUnits, status.Refunded.MicroUnits));
+        await CloseAndCheckAsync(0, 1_000);
+    }
+
+    [Fact]
     public async Task Payment_waits_for_the_in_flight_voucher()
     {
         var first = await PayAsync("a", 100);
@@ -548,6 +622,21 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     private static PayerChannelCommands.Pay Pay(string requestId, ulong priceMicro) => ChannelPair.Pay(requestId, priceMicro);
 
     private Task<VoucherSigned> PayAsync(string requestId, ulong priceMicro) => Payer.Ask<VoucherSigned>(Pay(requestId, priceMicro), EngineFixture.Timeout);
+
+    private Task<VoucherSigned> PayWithOpeningAsync(string requestId, ulong priceMicro) =>
+        Payer.Ask<VoucherSigned>(Pay(requestId, priceMicro) with { CanCarryOpening = true }, EngineFixture.Timeout);
+
+    /// <summary>Presents a voucher and its opening to the payee, as a tool call does.</summary>
+    private async Task<object> DeliverAsync(VoucherSigned signed)
+    {
+        var (payees, open) = (_payee.Get<ActorKeys.PayeeChannels>(), ChannelRpc.ToFirstOpen(signed.Opening, signed.Voucher.ChannelId, ChannelPair.PayerId)!);
+        await payees.Ask<object>(open, EngineFixture.Timeout);
+        var accept = new PayeeChannelCommands.Accept(open.ChannelId, ChannelPair.PayerId, signed.RequestId, signed.Voucher, signed.Price)
+        {
+            IsForToolRun = true,
+        };
+        return await payees.Ask<object>(accept, EngineFixture.Timeout);
+    }
 
     private Task<PaymentStatus> ReportAsync(string requestId, PaymentOutcome outcome) =>
         Payer.Ask<PaymentStatus>(new PayerChannelCommands.ReportOutcome(ChannelPair.Key, requestId, outcome), EngineFixture.Timeout);

@@ -9,6 +9,23 @@ namespace Hyperspace.Tests.Micropayments.Channels;
 
 public class PayeeChannelStateTests
 {
+    [Theory]
+    [InlineData(true, false, true)]
+    [InlineData(true, true, false)]
+    [InlineData(false, false, false)]
+    public void Served_call_is_refunded_only_if_it_was_abandoned_on_credit(bool isAbandoned, bool isOnChain, bool isRefunded)
+    {
+        var open = ChannelPair.OpenPayee with { OnChain = isOnChain, ServedMicro = 1_000 };
+        var served = open.Apply(open.Decide(ChannelPair.Accept("r", 100, 100) with { IsForToolRun = true }).Event!)
+            .Apply(new PayeeChannelEvents.Delivered("r"));
+        var refund = new PayeeChannelCommands.Refund(ChannelPair.ChannelId, ChannelPair.PayerId, "r", Amount.MicroUsdc(100), [1]) { IsAbandoned = isAbandoned };
+        var after = served.Decide(refund).Event is { } evt ? served.Apply(evt) : served;
+        Assert.Equal(isRefunded ? (0UL, 1_000UL) : (100UL, 1_100UL), (after.SpentMicro, after.ServedMicro));
+
+        // Each abandoned call uses the daily allowance.
+        Assert.Equal(!isAbandoned, served.IsRefundCovered(refund));
+    }
+
     /// <summary>The state after one accepted voucher: 300 accepted, 100 spent, and a deposit of 1,000.</summary>
     private static readonly PayeeChannelState Used = Take(ChannelPair.OpenPayee, ChannelPair.Accept("first", 300, 100));
 

@@ -231,6 +231,19 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     }
 
     [Fact]
+    public async Task Provider_that_ignores_the_opening_is_paid_once_over_a_separately_opened_channel()
+    {
+        await using var provider = await StartAsync(p =>
+            p.Respond = r => r.Opening is null ? [HostilePeer.Receipt(r), HostilePeer.Outcome()] : [HostilePeer.Refuse(ErrorCodes.ChannelNotFound)]
+        );
+        var session = await BeginAsync(1m);
+        Assert.True((await InvokeAsync(provider, session))["result"]!["ok"]!.GetValue<bool>());
+        Assert.Equal([true, false], provider.ReceivedCalls.Select(call => call.Opening is not null));
+        Assert.Equal((Price, 0UL), await BudgetAsync(session));
+        Assert.Equal((Price, Price, false), await ChannelAsync(provider));
+    }
+
+    [Fact]
     public async Task Voucher_that_was_denied_but_kept_is_charged_when_detected_and_the_channel_recovers()
     {
         // The provider accepts the first voucher but denies it. The second call reveals the accepted amount.
