@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Common;
@@ -5,9 +6,12 @@ using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tasks;
 
@@ -15,20 +19,22 @@ namespace Hyperspace.Actors.Tasks;
 /// Executes the steps of a task. For each attempt at a step, the executor selects a worker and calls it. The call has an idempotency key that is unique to the
 /// attempt, so repeating the call never runs the work twice.
 /// </summary>
-internal sealed class StepExecutor(TaskServices services, WorkerSelector workers)
+internal sealed class StepExecutor(TaskServices services, WorkerSelector workers, TaskNetwork network)
 {
     /// <summary>
     /// The maximum duration of one tool call. If a step takes longer, the call is repeated with the same idempotency key to keep waiting for the result.
     /// </summary>
     public static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(10);
 
+    private const int MaxReplacementCandidates = 3;
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>Selects the worker for a step. Returns a <see cref="StepRouted"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="state">The state of the task.</param>
     /// <param name="step">The step to route.</param>
     /// <param name="declined">The workers that recently declined the step.</param>
-    public async Task<Reply<StepRouted>> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined)
+    /// <param name="available">The unreserved part of the task's budget, or null if the whole remaining budget may be assumed.</param>
+    public async Task<Reply<StepRouted>> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined, Amount? available = null)
     {
         var (input, refusal) = StepInput.Resolve(step.Step.Input, state.GetStepOutput);
         if (input is null)
@@ -41,7 +47,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return new StepRouted(null, input);
         }
 
-        if (step.Step.Kind == StepKind.Tool && step.Step.Work.Contains('/', StringComparison.Ordinal))
+        if (step.NamesWorker)
         {
             var tool = new ToolId(step.Step.Work);
             return step.FailedWorkers.IsEmpty && !declined.Contains(tool)
@@ -49,7 +55,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
                 : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error?.ToErrorText() ?? "The tool is unreachable.");
         }
 
-        var found = await workers.FindAsync(step, input, GetCostLimit(state, step), declined, state.Begun.Request).ConfigureAwait(false);
+        var limit = GetCostLimit(state, step);
+        var found = await workers
+            .FindAsync(step, input, available is { } rest && rest < limit ? rest : limit, declined, state.Begun.Request)
+            .ConfigureAwait(false);
         if (found.IsRefused)
         {
             return found.Refusal;
@@ -58,6 +67,55 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var definition = found.Value.Definition;
         var parameters = step.Step.Kind == StepKind.Tool ? input : WorkerInput.CreateParameters(definition.InputSchema, input, CreateOrigin(state, step));
         return new StepRouted(found.Value.Id, parameters, definition.Price);
+    }
+
+    /// <summary>
+    /// Selects a replacement for a lost worker. The replacement must respond to a heartbeat, because the fault may be in this peer's own connection.
+    /// </summary>
+    public async Task<Reply<StepRouted>> RouteReplacementAsync(TaskState state, TaskEffects.RouteReplacement search)
+    {
+        // The price of a lost worker counts against the budget until that worker refunds it.
+        var session = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id))).ConfigureAwait(false);
+        if (session.IsRefused)
+        {
+            return session.Refusal;
+        }
+
+        var excluded = search.Excluded;
+        for (var i = 0; i < MaxReplacementCandidates; i++)
+        {
+            var route = await RouteAsync(state, search.Step, excluded, session.Value.Budget.Remaining).ConfigureAwait(false);
+            if (
+                route.Value?.Worker is not { } worker
+                || GetRemotePeer(worker) is not { } peer
+                || await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false)
+            )
+            {
+                return route;
+            }
+
+            excluded = excluded.Add(worker);
+        }
+
+        return new Refusal(ErrorCodes.PeerUnreachable, "No other worker responded.");
+    }
+
+    /// <summary>Returns true when a worker stops responding to heartbeats, or false if the step ends first or the worker is on this peer.</summary>
+    public Task<bool> WaitUntilLostAsync(ToolId worker, TimeSpan age, CancellationToken cancellationToken) =>
+        GetRemotePeer(worker) is { } peer ? network.Heartbeats.WaitUntilLostAsync(peer, age, cancellationToken) : Task.FromResult(false);
+
+    /// <summary>Withdraws an attempt from a replaced worker: requests a refund, ends the call, and notifies the worker. Safe to repeat.</summary>
+    public async Task AbandonAsync(TaskId task, TaskEffects.Abandon abandon, CancellationToken cancellationToken)
+    {
+        // The refund is requested first, because the aborted call queries the payee, and a response without a refund is final.
+        var (session, key) = (TaskServices.GetSessionId(task), GetIdempotencyKey(abandon.StepId, abandon.Attempt));
+        await services.AskSessionAsync<PayerChannelView>(new SessionCommands.Abandon(session, key)).ConfigureAwait(false);
+        services.Registry.Get<ActorKeys.Tools>().Tell(new ToolCommands.Abort(session, key), ActorRefs.NoSender);
+        if (GetRemotePeer(abandon.Worker) is { } peer)
+        {
+            var workId = TaskValidation.GetSubtaskId(task, abandon.StepId, abandon.Attempt).Value;
+            await network.NotifyReplacedAsync(peer, workId, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Sends a cancellation to the worker or subtask that is executing a step.</summary>
@@ -82,7 +140,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         using var progressSubscription = workers.SubscribeToProgress(state.Begun.Id, worker);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), timeout)
         {
-            IdempotencyKey = $"{step.Step.Id}.{step.Attempt}",
+            IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             Traceparent = state.Begun.Request.Traceparent,
 
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
@@ -117,6 +175,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             ? refused
             : await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(subtaskId), GetRemainingTime(state) + GracePeriod).ConfigureAwait(false);
     }
+
+    private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
+
+    private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
 
     // The step names one tool, so there is no alternative. Waiting helps if the tool is busy, but not if it is too expensive.
     private static bool IsBusy(Refusal? error) => error?.Code is ErrorCodes.RateLimited or ErrorCodes.BridgeStarting;

@@ -36,6 +36,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private readonly List<IActorRef> _runCallers = [];
     private readonly List<IActorRef> _waiters = [];
     private readonly HashSet<IActorRef> _watchers = [];
+    private readonly Dictionary<(string StepId, int Attempt), CancellationTokenSource> _heartbeats = [];
     private bool _hasNotifiedWaiters;
     private Activity? _trace;
     private TaskExecution _execution;
@@ -62,6 +63,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<ToolReplied>(m => Execute(_execution.OnToolReplied(m.StepId, m.Attempt, m.Reply, Now)));
         Command<SubtaskReplied>(m => Execute(_execution.OnSubtaskReplied(m.StepId, m.Attempt, m.Reply, Now)));
         Command<ReplacementRouted>(m => Execute(_execution.OnReplacementRouted(m.Search, m.Route, Now)));
+        Command<WorkerLost>(m => Execute(_execution.OnWorkerLost(m.StepId, m.Attempt)));
         Command<RetryDue>(m => Execute(_execution.OnRetryDue(m.StepId)));
         Command<ContinueDue>(_ => Execute(_execution.Continue(Now)));
         Command<DeadlinePassed>(_ => Execute(_execution.OnDeadlinePassed(Now)));
@@ -100,6 +102,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
+        StopHeartbeats(_ => true);
         _stopping.Cancel();
         _stopping.Dispose();
         _trace?.Dispose();
@@ -144,6 +147,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         {
             Execute(effect, waiter);
         }
+
+        StopHeartbeats(attempt => !_execution.IsRunning(attempt.StepId, attempt.Attempt));
     }
 
     private void Execute(ITaskEffect effect, IActorRef? waiter)
@@ -169,7 +174,15 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 PipeToSelf(_executor.RouteAsync(state, step, excluded), route => new RouteCompleted(step.Step.Id, route));
                 break;
             case TaskEffects.RouteReplacement search:
-                PipeToSelf(_executor.RouteAsync(state, search.Step, search.Excluded), route => new ReplacementRouted(search, route));
+                PipeToSelf(_executor.RouteReplacementAsync(state, search), route => new ReplacementRouted(search, route));
+                break;
+            case TaskEffects.WatchWorker watch:
+                WatchWorker(watch);
+                break;
+            case TaskEffects.Abandon abandon:
+                _executor
+                    .AbandonAsync(_id, abandon, _stopping.Token)
+                    .PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportUnlessCanceled);
                 break;
             case TaskEffects.CallTool(var step, var worker):
                 PipeToSelf(_executor.CallToolAsync(state, step, worker), reply => new ToolReplied(step.Step.Id, step.Attempt, reply));
@@ -274,6 +287,34 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 }
             );
     }
+
+    private void WatchWorker(TaskEffects.WatchWorker watch)
+    {
+        if (!_heartbeats.TryGetValue((watch.StepId, watch.Attempt), out var stop))
+        {
+            _heartbeats[(watch.StepId, watch.Attempt)] = stop = new CancellationTokenSource();
+        }
+
+        _executor
+            .WaitUntilLostAsync(watch.Worker, watch.Age, stop.Token)
+            .PipeTo(
+                Self,
+                success: isLost => isLost ? new WorkerLost(watch.StepId, watch.Attempt) : new TaskListMessages.Acknowledged(_id),
+                failure: ReportUnlessCanceled
+            );
+    }
+
+    private void StopHeartbeats(Func<(string StepId, int Attempt), bool> hasEnded)
+    {
+        foreach (var attempt in _heartbeats.Keys.Where(hasEnded).ToList())
+        {
+            _heartbeats.Remove(attempt, out var stop);
+            stop!.Cancel();
+            stop.Dispose();
+        }
+    }
+
+    private object ReportUnlessCanceled(Exception e) => e is OperationCanceledException ? new TaskListMessages.Acknowledged(_id) : ReportException(e);
 
     private void CancelSteps(IEnumerable<StepState> steps)
     {
@@ -384,6 +425,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private sealed record RouteCompleted(string StepId, Reply<StepRouted> Route);
 
     private sealed record ReplacementRouted(TaskEffects.RouteReplacement Search, Reply<StepRouted> Route);
+
+    private sealed record WorkerLost(string StepId, int Attempt);
 
     private sealed record ToolReplied(string StepId, int Attempt, Reply<InvocationResult> Reply);
 

@@ -16,6 +16,7 @@ using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Actors.Tasks.Workers;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tasks;
@@ -49,11 +50,12 @@ public static class TasksExtensions
                         resolver.GetService<PeerIdentity>(),
                         resolver.GetService<HybridClock>(),
                         resolver.GetService<IRpc>(),
+                        resolver.GetService<ISwitch>(),
                         resolver.GetService<ITrust>(),
                         registry,
                         services.Time
                     );
-                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSelector(services, network)));
+                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSelector(services, network), network));
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)

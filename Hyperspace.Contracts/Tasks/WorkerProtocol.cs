@@ -42,7 +42,11 @@ public static class WorkerCommands
     }
 
     /// <summary>Reports that the caller is no longer waiting for a task. No reply is sent.</summary>
-    public sealed record Cancel(string Peer, string WorkId);
+    public sealed record Cancel(string Peer, string WorkId)
+    {
+        /// <summary>Whether the caller lost contact and gave the task to another worker. The task then fails, so that the caller is refunded.</summary>
+        public bool IsReplaced { get; init; }
+    }
 
     /// <summary>Reports a worker's progress on a task. Replies with <see cref="WorkAcknowledged"/> or a <see cref="Refusal"/>.</summary>
     public sealed record ReportProgress(string WorkId, string Progress);

@@ -47,20 +47,55 @@ public class TaskExecutionDecisionTests
     }
 
     [Fact]
-    public void Unreachable_worker_is_replaced_only_after_its_lease_and_only_by_another_worker()
+    public void Broken_call_is_repeated_while_the_heartbeats_continue()
     {
         var unreachable = Error(ErrorCodes.PeerUnreachable);
-        var task = Driver.Funded().Route(First).Reply(unreachable).Wait(59).Reply(unreachable);
+        var task = Driver.Funded().Route(First).Reply(unreachable).Wait(600).Reply(unreachable);
         Assert.IsType<TaskEffects.ScheduleRetry>(Assert.Single(task.Effects));
+    }
 
-        var search = task.Wait(1).Reply(unreachable).Single<TaskEffects.RouteReplacement>();
+    [Fact]
+    public void Lost_worker_is_replaced_and_abandoned_also_after_a_restart()
+    {
+        var task = Driver.Funded().Route(First);
+        Assert.Equal(TimeSpan.Zero, task.Single<TaskEffects.WatchWorker>().Age);
+        var search = task.Do(t => t.OnWorkerLost(Step, 1)).Single<TaskEffects.RouteReplacement>();
         Assert.Equal(First.Worker, Assert.Single(search.Excluded));
-        task.Do(t => t.OnReplacementRouted(search, Error(ErrorCodes.NotFound), task.Now)).Single<TaskEffects.ScheduleRetry>();
-        task.Wait(59).Reply(unreachable).Single<TaskEffects.ScheduleRetry>();
 
-        search = task.Wait(1).Reply(unreachable).Single<TaskEffects.RouteReplacement>();
-        task.Do(t => t.OnReplacementRouted(search, Second, task.Now)).Single<TaskEffects.Route>();
-        Assert.Equal(First.Worker, Assert.Single(task.State.GetStep(Step).FailedWorkers));
+        var abandon = new TaskEffects.Abandon(Step, 1, First.Worker!.Value);
+        Assert.Equal(abandon, task.Do(t => t.OnReplacementRouted(search, Second, task.Now)).Single<TaskEffects.Abandon>());
+        Assert.Equal((Second.Worker!.Value, 0), (task.Single<TaskEffects.CallTool>().Worker, task.State.GetStep(Step).Failures));
+        Assert.Empty(task.Do(t => t.OnToolReplied(Step, 1, Success, task.Now)).Effects);
+
+        Assert.Equal(abandon, task.Restart().Single<TaskEffects.Abandon>());
+        var watch = task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Single<TaskEffects.WatchWorker>();
+        Assert.Equal((2, TimeSpan.FromMinutes(4)), (watch.Attempt, watch.Age));
+    }
+
+    [Fact]
+    public void Lost_worker_keeps_the_step_without_a_replacement()
+    {
+        var task = Driver.Funded().Route(First).Wait(5);
+        var search = task.Do(t => t.OnWorkerLost(Step, 1)).Single<TaskEffects.RouteReplacement>();
+        task.Do(t => t.OnReplacementRouted(search, Error(ErrorCodes.BudgetExceeded), task.Now));
+        Assert.Equal(new TaskEffects.WatchWorker(Step, 1, First.Worker!.Value, TimeSpan.FromSeconds(5)), Assert.Single(task.Effects));
+    }
+
+    [Fact]
+    public void Result_that_arrives_during_the_search_for_a_replacement_is_used()
+    {
+        var task = Driver.Funded().Route(First);
+        var search = task.Do(t => t.OnWorkerLost(Step, 1)).Single<TaskEffects.RouteReplacement>();
+        Assert.Empty(task.Reply(Success).Do(t => t.OnReplacementRouted(search, Second, task.Now)).Effects);
+        Assert.Equal(WorkStatus.Completed, task.State.Ended?.Status);
+    }
+
+    [Fact]
+    public void Unsent_call_searches_for_a_replacement_immediately_and_is_retried_without_one()
+    {
+        var task = Driver.Funded().Route(First).Reply(Error(ErrorCodes.PeerUnreachable) with { IsUnsent = true });
+        var search = task.Single<TaskEffects.RouteReplacement>();
+        task.Do(t => t.OnReplacementRouted(search, Error(ErrorCodes.NotFound), task.Now)).Single<TaskEffects.ScheduleRetry>();
     }
 
     [Fact]

@@ -27,6 +27,30 @@ internal static class TaskLimits
     /// <summary>The maximum number of tasks that local agents handle concurrently, across all task types.</summary>
     public const int MaxConcurrentWork = 1_024;
 
+    /// <summary>The number of round trips without a response to a heartbeat after which a worker counts as lost.</summary>
+    public const int HeartbeatRoundTrips = 6;
+
+    /// <summary>The maximum number of offers that a caller publishes for one task type within <see cref="OfferWindow"/>.</summary>
+    public const int MaxOffersSent = 4;
+
+    /// <summary>The number of offers after which a worker leaves all task topics for the rest of <see cref="OfferBudgetWindow"/>.</summary>
+    public const int MaxOffersReceived = 60;
+
+    /// <summary>The time window for <see cref="MaxOffersSent"/>.</summary>
+    public static readonly TimeSpan OfferWindow = TimeSpan.FromMinutes(10);
+
+    /// <summary>The time window for <see cref="MaxOffersReceived"/>.</summary>
+    public static readonly TimeSpan OfferBudgetWindow = TimeSpan.FromHours(6);
+
+    /// <summary>The minimum timeout of a heartbeat.</summary>
+    public static readonly TimeSpan MinHeartbeatTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>The minimum timeout of a heartbeat to a worker on the same machine or local network, where a pause usually means load.</summary>
+    public static readonly TimeSpan MinLocalHeartbeatTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The maximum timeout of a heartbeat.</summary>
+    public static readonly TimeSpan MaxHeartbeatTimeout = TimeSpan.FromSeconds(60);
+
     /// <summary>The maximum timeout of a task.</summary>
     public static readonly TimeSpan MaxTaskDuration = TimeSpan.FromDays(7);
 }

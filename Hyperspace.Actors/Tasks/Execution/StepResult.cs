@@ -17,11 +17,6 @@ namespace Hyperspace.Actors.Tasks.Execution;
 /// <param name="Cost">The amount paid for the attempt.</param>
 internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Error, Amount Cost)
 {
-    /// <summary>
-    /// Whether the attempt's outcome is unknown because the worker was unreachable. Either the call itself or a later query about its payment got no response.
-    /// </summary>
-    public bool IsWorkerUnreachable => End is null && Error?.Code != ErrorCodes.Timeout;
-
     /// <summary>Converts the reply to a tool call into a step result.</summary>
     /// <param name="reply">The tool's result or the refusal.</param>
     /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>

@@ -39,7 +39,20 @@ internal static class TaskEffects
     public sealed record Route(StepState Step, ImmutableHashSet<ToolId> Excluded) : ITaskEffect;
 
     /// <summary>Selects a replacement for an unreachable worker and passes the result to <see cref="TaskExecution.OnReplacementRouted"/>.</summary>
-    public sealed record RouteReplacement(StepState Step, ImmutableHashSet<ToolId> Excluded, StepResult LastResult) : ITaskEffect;
+    /// <param name="Step">The step whose worker is unreachable.</param>
+    /// <param name="Excluded">The workers that must not be selected.</param>
+    /// <param name="IsUnsent">Whether the call was never sent. Otherwise the worker's heartbeats stopped, and the worker may hold a voucher.</param>
+    public sealed record RouteReplacement(StepState Step, ImmutableHashSet<ToolId> Excluded, bool IsUnsent) : ITaskEffect;
+
+    /// <summary>Sends heartbeats to a step's worker until the attempt ends, and calls <see cref="TaskExecution.OnWorkerLost"/> if they time out.</summary>
+    /// <param name="StepId">The id of the step.</param>
+    /// <param name="Attempt">The attempt.</param>
+    /// <param name="Worker">The worker.</param>
+    /// <param name="Age">The time for which the attempt is assumed to have run. A greater age means fewer heartbeats and a longer timeout.</param>
+    public sealed record WatchWorker(string StepId, int Attempt, ToolId Worker, TimeSpan Age) : ITaskEffect;
+
+    /// <summary>Withdraws an attempt from a worker that was replaced, and requests a refund. The action is idempotent.</summary>
+    public sealed record Abandon(string StepId, int Attempt, ToolId Worker) : ITaskEffect;
 
     /// <summary>An action that calls a step's worker and passes the reply to <see cref="TaskExecution.OnToolReplied"/>.</summary>
     public sealed record CallTool(StepState Step, ToolId Worker) : ITaskEffect;

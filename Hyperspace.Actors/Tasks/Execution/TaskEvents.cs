@@ -45,4 +45,7 @@ internal enum StepOutcome
 
     /// <summary>The step failed and is not retried, because any other worker would fail with the same error.</summary>
     Fatal = 3,
+
+    /// <summary>The worker was unreachable, and the step went to another worker. The attempt does not use up one of the step's tries.</summary>
+    Replaced = 4,
 }

@@ -16,12 +16,10 @@ internal sealed record StepRouted(ToolId? Worker, string Input, Amount? Price = 
 /// <content>Decides when steps are routed, called, retried and ended.</content>
 internal sealed partial record TaskExecution
 {
-    /// <summary>
-    /// How long a worker can be unreachable before its step may be reassigned to another worker. The same limit applies to the search for a worker when a step
-    /// is retried. If none is found in time, the step fails.
-    /// </summary>
-    private static readonly TimeSpan WorkerLease = TimeSpan.FromSeconds(60);
+    // After a restart, this peer has to reconnect first, so a resumed attempt gets the longest heartbeat timeout.
+    private static readonly TimeSpan ResumedAge = TimeSpan.FromMinutes(4);
 
+    private static readonly TimeSpan RetryDiscoveryTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
@@ -60,7 +58,7 @@ internal sealed partial record TaskExecution
             ),
 
             // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
-            ErrorCodes.NotFound when now - searchingSince < (step.Attempt == 0 ? WorkerDiscoveryTimeout : WorkerLease) => ScheduleRetry(
+            ErrorCodes.NotFound when now - searchingSince < (step.Attempt == 0 ? WorkerDiscoveryTimeout : RetryDiscoveryTimeout) => ScheduleRetry(
                 stepId,
                 active with
                 {
@@ -80,14 +78,36 @@ internal sealed partial record TaskExecution
     public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
 
+    /// <summary>Handles the timeout of a worker's heartbeats by searching for a replacement. The call to the worker stays in flight.</summary>
+    public TaskExecution OnWorkerLost(string stepId, int attempt) =>
+        FindActiveAttempt(stepId, attempt) is { } step ? RouteReplacement(step, isUnsent: false) : this;
+
     /// <summary>
-    /// Handles the result of a search for a worker to replace an unreachable one. If a replacement is available, the current attempt is ended as failed, so
-    /// that the step can be reassigned. Otherwise the step stays with the unreachable worker, and the wait for that worker starts again.
+    /// Handles the result of a search for a worker to replace an unreachable one. If a replacement is available, the current attempt ends and the next one
+    /// starts in one write. Otherwise the step stays with the unreachable worker.
     /// </summary>
-    public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now) =>
-        FindActiveAttempt(search.Step.Step.Id, search.Step.Attempt) is not { } step ? this
-        : route.Value?.Worker is { } other && other != step.Worker ? EndStep(step, search.LastResult with { End = StepOutcome.Failed }, now)
-        : ScheduleRetry(step.Step.Id, ActiveSteps[step.Step.Id] with { UnreachableSince = now });
+    public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now)
+    {
+        var id = search.Step.Step.Id;
+        if (FindActiveAttempt(id, search.Step.Attempt) is not { } step)
+        {
+            return this;
+        }
+
+        if (route.Value is not { Worker: { } other } replacement || other == step.Worker)
+        {
+            return search.IsUnsent ? ScheduleRetry(id, ActiveSteps[id]) : Watch(step, now - ActiveSteps[id].StartedAt);
+        }
+
+        var error = new Refusal(ErrorCodes.PeerUnreachable, $"The worker {step.Worker} was unreachable and was replaced.");
+        return Persist(
+            new TaskEvents.StepEnded(id, step.Attempt, StepOutcome.Replaced, null, error, Zero, now),
+            new TaskEvents.StepStarted(id, step.Attempt + 1, other, replacement.Input, now) { PriceMicro = replacement.Price?.MicroUnits }
+        );
+    }
+
+    /// <summary>Returns whether an attempt at a step is still running.</summary>
+    public bool IsRunning(string stepId, int attempt) => FindActiveAttempt(stepId, attempt) is not null;
 
     /// <summary>Retries a step after the retry delay has passed, either by calling the worker again or by searching for a worker again.</summary>
     public TaskExecution OnRetryDue(string stepId) =>
@@ -101,7 +121,7 @@ internal sealed partial record TaskExecution
             ? WithActive(stepId, active with { Progress = progress }).Emit(new TaskEffects.NotifyWatchers())
             : this;
 
-    private TaskExecution StartSteps()
+    private TaskExecution StartSteps(DateTimeOffset now)
     {
         var next = this;
         if (State!.Steps.Exists(step => step.Status == WorkStatus.Failed))
@@ -112,7 +132,11 @@ internal sealed partial record TaskExecution
 
         if (Funding == FundingPhase.Funded)
         {
-            next = State.GetRunningSteps().Where(IsInactive).Aggregate(next, (task, step) => task.Call(step, new ActiveStep()));
+            var age = IsRecovered ? ResumedAge : TimeSpan.Zero;
+            next = State
+                .GetRunningSteps()
+                .Where(IsInactive)
+                .Aggregate(next, (task, step) => task.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age));
         }
 
         return State.GetReadySteps().Where(IsInactive).Aggregate(next, (task, step) => task.Route(step, new ActiveStep()));
@@ -123,7 +147,8 @@ internal sealed partial record TaskExecution
     // Without a reserved budget the step becomes inactive, and StartSteps calls its worker after funding.
     private TaskExecution OnStepStarted(TaskEvents.StepStarted started) =>
         Funding == FundingPhase.Funded
-            ? Call(State!.GetStep(started.StepId), ActiveSteps[started.StepId] with { SearchingSince = null, Progress = null })
+            ? Call(State!.GetStep(started.StepId), ActiveSteps[started.StepId] with { SearchingSince = null, Progress = null, StartedAt = started.At })
+                .Watch(State.GetStep(started.StepId), TimeSpan.Zero)
             : WithoutActive(started.StepId);
 
     private TaskExecution OnStepEnded(TaskEvents.StepEnded ended) =>
@@ -136,12 +161,8 @@ internal sealed partial record TaskExecution
         var (id, active) = (step.Step.Id, ActiveSteps[step.Step.Id]);
         if (result.End is null)
         {
-            // The call may still be running or already paid for, so repeat the same call to get its outcome. Replace the worker only if it stays unreachable
-            // and another worker is available.
-            var unreachableSince = result.IsWorkerUnreachable ? active.UnreachableSince ?? now : (DateTimeOffset?)null;
-            return step.Worker is { } lost && now - unreachableSince >= WorkerLease
-                ? Emit(new TaskEffects.RouteReplacement(step, active.Declined.Add(lost), result))
-                : ScheduleRetry(id, active with { UnreachableSince = unreachableSince });
+            // Unless the call was never sent, it may still be running or already paid for, so repeat the same call to get its outcome.
+            return result.Error is { IsUnsent: true } && !step.NamesWorker ? RouteReplacement(step, isUnsent: true) : ScheduleRetry(id, active);
         }
 
         var next =
@@ -160,13 +181,19 @@ internal sealed partial record TaskExecution
     private TaskExecution Call(StepState step, ActiveStep active) =>
         WithActive(step.Step.Id, active).Emit(step.Worker is { } worker ? new TaskEffects.CallTool(step, worker) : new TaskEffects.RunSubtask(step));
 
+    private TaskExecution Watch(StepState step, TimeSpan age) =>
+        step is { Worker: { } worker, NamesWorker: false } ? Emit(new TaskEffects.WatchWorker(step.Step.Id, step.Attempt, worker, age)) : this;
+
+    private TaskExecution RouteReplacement(StepState step, bool isUnsent) =>
+        Emit(new TaskEffects.RouteReplacement(step, ActiveSteps[step.Step.Id].Declined.Union(step.FailedWorkers).Add(step.Worker!.Value), isUnsent));
+
     private TaskExecution ScheduleRetry(string stepId, ActiveStep active) =>
         WithActive(stepId, active with { Backoff = active.Backoff * 2 < MaxBackoff ? active.Backoff * 2 : MaxBackoff })
             .Emit(new TaskEffects.ScheduleRetry(stepId, active.Backoff));
 
     // Returns null for a late reply to an earlier attempt or to an ended task.
     private StepState? FindActiveAttempt(string stepId, int attempt) =>
-        ActiveSteps.ContainsKey(stepId) && State!.GetStep(stepId) is var step && step.Attempt == attempt ? step : null;
+        ActiveSteps.ContainsKey(stepId) && State!.GetStep(stepId) is var step && step.Attempt == attempt && step.Status == WorkStatus.Working ? step : null;
 
     private TaskExecution WithActive(string stepId, ActiveStep active) => this with { ActiveSteps = ActiveSteps.SetItem(stepId, active) };
 
@@ -184,7 +211,7 @@ internal sealed partial record TaskExecution
         /// <summary>The time at which the search for a worker first failed, or null if a worker was found.</summary>
         public DateTimeOffset? SearchingSince { get; init; }
 
-        /// <summary>The time since which the worker has been unreachable, or null if it is reachable.</summary>
-        public DateTimeOffset? UnreachableSince { get; init; }
+        /// <summary>The time at which the current attempt started.</summary>
+        public DateTimeOffset StartedAt { get; init; }
     }
 }

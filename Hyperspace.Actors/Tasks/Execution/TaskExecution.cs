@@ -35,6 +35,8 @@ internal sealed partial record TaskExecution(TaskId Id)
 
     private FundingPhase Funding { get; init; }
 
+    private bool IsRecovered { get; init; }
+
     private bool IsSettling { get; init; }
 
     private bool HasReadPrivateFiles { get; init; }
@@ -66,10 +68,10 @@ internal sealed partial record TaskExecution(TaskId Id)
         State switch
         {
             null => this,
-            { Ended: null } => ScheduleDeadline(now).Continue(now),
+            { Ended: null } => (this with { IsRecovered = true }).AbandonReplaced().ScheduleDeadline(now).Continue(now),
 
             // A crash may have occurred before the workers received the cancellation.
-            { Spent: null } => Emit(new TaskEffects.CancelSteps([.. State.GetRunningSteps()])).Continue(now),
+            { Spent: null } => AbandonReplaced().Emit(new TaskEffects.CancelSteps([.. State.GetRunningSteps()])).Continue(now),
 
             // No settlement follows, so mark the final view as available to later waiters.
             _ => Emit(new TaskEffects.NotifyWaiters()),
@@ -139,6 +141,10 @@ internal sealed partial record TaskExecution(TaskId Id)
             write.Events[^1] switch
             {
                 TaskEvents.Begun => ScheduleDeadline(now),
+                TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
+                        new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
+                    )
+                    .OnStepStarted(started),
                 TaskEvents.StepStarted started => OnStepStarted(started),
                 TaskEvents.StepEnded ended => OnStepEnded(ended),
                 TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
@@ -159,7 +165,7 @@ internal sealed partial record TaskExecution(TaskId Id)
             return State.Spent is null && !IsSettling && Funding != FundingPhase.Pending ? Emit(new TaskEffects.Settle()) with { IsSettling = true } : this;
         }
 
-        var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps();
+        var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps(now);
         return next.ActiveSteps.IsEmpty && State.DecideEnd(now) is { } ended ? next.End(ended) : next;
     }
 
@@ -194,6 +200,12 @@ internal sealed partial record TaskExecution(TaskId Id)
         : CloseListEntry();
 
     private TaskExecution Fund(TaskEvents.Begun begun) => Emit(new TaskEffects.Fund(begun)) with { Funding = FundingPhase.Pending };
+
+    // A crash may have occurred before the refunds were requested.
+    private TaskExecution AbandonReplaced() =>
+        State!
+            .Steps.SelectMany(step => step.Replaced.Select(replaced => new TaskEffects.Abandon(step.Step.Id, replaced.Attempt, replaced.Worker)))
+            .Aggregate(this, (task, abandon) => task.Emit(abandon));
 
     private TaskExecution ScheduleDeadline(DateTimeOffset now)
     {

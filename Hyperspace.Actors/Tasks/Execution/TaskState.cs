@@ -37,6 +37,12 @@ internal sealed record StepState(
     /// <summary>The workers that failed this step and are avoided on retries.</summary>
     public ImmutableHashSet<ToolId> FailedWorkers { get; init; } = [];
 
+    /// <summary>The attempts whose worker was replaced.</summary>
+    public ImmutableList<(int Attempt, ToolId Worker)> Replaced { get; init; } = [];
+
+    /// <summary>Whether the step names one tool by its full ID, so that no other worker can run it.</summary>
+    public bool NamesWorker => Step.Kind == StepKind.Tool && Step.Work.Contains('/', StringComparison.Ordinal);
+
     /// <summary>The attempts that were executed, each with its worker and whether it succeeded.</summary>
     public ImmutableList<(ToolId Worker, bool Ok)> Outcomes { get; init; } = [];
 }
@@ -165,7 +171,7 @@ internal sealed record TaskState
     {
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
         var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
-        var hasTried = ended.End is StepOutcome.Done or StepOutcome.Failed && step.Worker is not null;
+        var hasTried = ended.End is StepOutcome.Done or StepOutcome.Failed or StepOutcome.Replaced && step.Worker is not null;
         return step with
         {
             Status =
@@ -176,7 +182,9 @@ internal sealed record TaskState
             Output = ended.Output,
             Error = ended.Error,
             Cost = step.Cost + ended.Cost,
-            FailedWorkers = ended.End == StepOutcome.Failed && step.Worker is { } failed ? step.FailedWorkers.Add(failed) : step.FailedWorkers,
+            Replaced = ended.End == StepOutcome.Replaced ? step.Replaced.Add((ended.Attempt, step.Worker!.Value)) : step.Replaced,
+            FailedWorkers =
+                ended.End is StepOutcome.Failed or StepOutcome.Replaced && step.Worker is { } failed ? step.FailedWorkers.Add(failed) : step.FailedWorkers,
             Outcomes = hasTried ? step.Outcomes.Add((step.Worker!.Value, ended.End == StepOutcome.Done)) : step.Outcomes,
         };
     }

@@ -7,6 +7,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
@@ -20,32 +21,47 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tasks.Routing;
 
-/// <summary>Sends and receives the messages that callers and workers exchange outside tool calls: offers, bids, progress reports and cancellations.</summary>
-internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc rpc, ITrust trust, IReadOnlyActorRegistry registry, TimeProvider time)
+/// <summary>Sends and receives the task messages other than tool calls: offers, bids, heartbeats, progress reports and cancellations.</summary>
+internal sealed class TaskNetwork(
+    PeerIdentity identity,
+    HybridClock clock,
+    IRpc rpc,
+    ISwitch network,
+    ITrust trust,
+    IReadOnlyActorRegistry registry,
+    TimeProvider time
+)
 {
     private const int MaxOffers = 256;
     private const int MaxProgressLength = 2048;
-    private const int MaxAssumedWorkers = 4096;
-    private static readonly TimeSpan BidTimeout = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan InitialCancelBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxCancelBackoff = TimeSpan.FromHours(1);
     private readonly ConcurrentDictionary<(TaskId Task, string Peer), int> _progressSubscriptions = new();
     private readonly ConcurrentDictionary<string, Channel<DiscoveredTool>> _offers = new(StringComparer.Ordinal);
+
+    // Limits offers per task type.
+    private readonly AuthorRateLimiter _sentOffers = new(TaskLimits.MaxOffersSent, TaskLimits.OfferWindow, MaxOffers);
+    private readonly Lock _sentOffersLock = new();
+
+    /// <summary>The detector of lost workers.</summary>
+    public WorkerHeartbeats Heartbeats { get; } = new(rpc, network.EstimateRoundTrip, time);
 
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => identity.PeerId;
 
-    /// <summary>Registers the RPC handlers for bids, progress reports and cancellations.</summary>
+    /// <summary>Registers the RPC handlers for bids, heartbeats, progress reports and cancellations.</summary>
     public void RegisterHandlers()
     {
         rpc.Handle(RpcMethods.TaskBid, HandleBidAsync);
         rpc.Handle(RpcMethods.TaskProgress, HandleProgressAsync);
+        rpc.Handle(RpcMethods.TaskHeartbeat, (_, _) => new[] { ReadOnlyMemory<byte>.Empty }.ToAsyncEnumerable());
         rpc.Handle(RpcMethods.TaskCancel, HandleCancelAsync);
     }
 
     /// <summary>
     /// Offers a task to all workers that handle its task type, and returns the workers that reply with a bid in time. To limit the number of bids, each
-    /// available worker replies only with a certain probability. If the number of workers is unknown, the probability starts low. The offer is then repeated
-    /// with a higher probability until bids arrive.
+    /// available worker replies only with a certain probability. Returns no workers if this peer has published too many offers for the task type recently.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="budget">The maximum price to pay.</param>
@@ -53,25 +69,16 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     public async Task<IReadOnlyList<DiscoveredTool>> OfferAsync(string taskType, Amount budget, int workerCount)
     {
         var (id, bids) = (Guid.CreateVersion7().ToString("N"), Channel.CreateBounded<DiscoveredTool>(TaskOffers.TargetBids * 4));
-        if (_offers.Count >= MaxOffers || !_offers.TryAdd(id, bids))
+        if (_offers.Count >= MaxOffers || !TryCountOffer(taskType) || !_offers.TryAdd(id, bids))
         {
             return [];
         }
 
         try
         {
-            for (var assumed = workerCount > 0 ? workerCount : MaxAssumedWorkers; ; assumed /= TaskOffers.TargetBids)
-            {
-                Publish(id, taskType, budget, assumed);
-                using var timeout = new CancellationTokenSource(BidTimeout, time);
-                if (
-                    await CollectBidsAsync(bids.Reader, timeout.Token).ConfigureAwait(false) is var received
-                    && (received.Count > 0 || assumed <= TaskOffers.TargetBids)
-                )
-                {
-                    return received;
-                }
-            }
+            Publish(id, taskType, budget, workerCount);
+            List<TimeSpan> roundTrips = [.. network.ConnectedPeers.Select(network.EstimateRoundTrip).Order()];
+            return await TaskOffers.CollectBidsAsync(bids.Reader, roundTrips.ElementAtOrDefault(roundTrips.Count / 2), time).ConfigureAwait(false);
         }
         finally
         {
@@ -125,6 +132,31 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     /// <summary>Notifies a worker that a work item is canceled.</summary>
     public Task CancelAsync(PeerId worker, string workId) => SendAsync(worker, RpcMethods.TaskCancel, new TaskCancel { WorkId = workId });
 
+    /// <summary>Notifies a lost worker that it was replaced. Retries with backoff for about an hour.</summary>
+    public async Task NotifyReplacedAsync(PeerId worker, string workId, CancellationToken cancellationToken)
+    {
+        var cancel = new TaskCancel { WorkId = workId, Replaced = true };
+        for (
+            var wait = InitialCancelBackoff;
+            !await SendAsync(worker, RpcMethods.TaskCancel, cancel).ConfigureAwait(false) && wait < MaxCancelBackoff;
+            wait *= 2
+        )
+        {
+            await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns whether a peer recently failed to respond.</summary>
+    public bool IsUnresponsive(string peer) => PeerId.TryParse(peer, out var id) && network.IsUnresponsive(id);
+
+    private bool TryCountOffer(string taskType)
+    {
+        lock (_sentOffersLock)
+        {
+            return _sentOffers.TryAcquire(taskType, time.GetUtcNow());
+        }
+    }
+
     private void Publish(string offerId, string taskType, Amount budget, int workerCount)
     {
         var offer = new TaskOffer
@@ -139,32 +171,18 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Publish(Topics.Tasks(taskType), sealedOffer), ActorRefs.NoSender);
     }
 
-    private static async Task<IReadOnlyList<DiscoveredTool>> CollectBidsAsync(ChannelReader<DiscoveredTool> bids, CancellationToken timeout)
-    {
-        List<DiscoveredTool> received = [];
-        try
-        {
-            while (received.Count < TaskOffers.TargetBids)
-            {
-                received.Add(await bids.ReadAsync(timeout).ConfigureAwait(false));
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // Bids that arrive after the timeout are ignored.
-        }
-
-        return received;
-    }
-
-    // Best effort: correctness does not depend on the delivery of these messages.
-    private async Task SendAsync(PeerId peer, string method, IMessage message)
+    // Best effort: correctness does not depend on the delivery of these messages. Returns whether the message was acknowledged.
+    private async Task<bool> SendAsync(PeerId peer, string method, IMessage message)
     {
         try
         {
             await rpc.CallUnaryAsync(peer, method, message.ToByteArray(), CallTimeout).ConfigureAwait(false);
+            return true;
         }
-        catch (RpcException e) when (e.Status is not RpcStatus.Internal) { }
+        catch (RpcException e) when (e.Status is not RpcStatus.Internal)
+        {
+            return false;
+        }
     }
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleBidAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -198,7 +216,8 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleCancelAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // A caller can cancel only its own work.
-        var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), Parse(TaskCancel.Parser, call).WorkId);
+        var request = Parse(TaskCancel.Parser, call);
+        var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), request.WorkId) { IsReplaced = request.Replaced };
         registry.Get<ActorKeys.Workers>().Tell(cancel, ActorRefs.NoSender);
         await Task.CompletedTask.ConfigureAwait(false);
         yield return ReadOnlyMemory<byte>.Empty;

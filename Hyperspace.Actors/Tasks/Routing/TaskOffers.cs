@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Replication;
@@ -15,7 +16,7 @@ namespace Hyperspace.Actors.Tasks.Routing;
 /// <param name="OfferId">The id that bids use to refer to the offer.</param>
 /// <param name="TaskType">The type of the offered task.</param>
 /// <param name="Budget">The maximum price that the caller pays.</param>
-/// <param name="WorkerCount">The number of workers that the caller knows of or assumes.</param>
+/// <param name="WorkerCount">The number of workers that the caller knows of.</param>
 internal sealed record VerifiedOffer(PeerId Caller, string OfferId, string TaskType, Amount Budget, int WorkerCount);
 
 /// <summary>
@@ -29,8 +30,13 @@ internal static class TaskOffers
     /// </summary>
     public const int TargetBids = 16;
 
-    private const int MaxBytes = 4 * 1024;
+    private const int MaxBytes = 1024;
     private const int MaxIdLength = 64;
+
+    // The offer travels a few hops, and a bidder may have to connect first.
+    private const int BidRoundTrips = 5;
+    private static readonly TimeSpan MinBidTimeout = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan MinLateBidTimeout = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
     /// <summary>Validates and parses the task offers that arrive on gossip topics with the prefix <see cref="Topics.TasksPrefix"/>.</summary>
@@ -46,6 +52,28 @@ internal static class TaskOffers
     /// </summary>
     /// <param name="workerCount">The number of workers.</param>
     public static double GetBidProbability(int workerCount) => Math.Min(1, TargetBids / (double)Math.Max(1, workerCount));
+
+    /// <summary>Waits for the bids on an offer. The wait ends one round trip after the first bid, or as soon as there are enough bids.</summary>
+    public static async Task<IReadOnlyList<T>> CollectBidsAsync<T>(ChannelReader<T> bids, TimeSpan roundTrip, TimeProvider time)
+    {
+        List<T> received = [];
+        using var timeout = new CancellationTokenSource(roundTrip * BidRoundTrips > MinBidTimeout ? roundTrip * BidRoundTrips : MinBidTimeout, time);
+        try
+        {
+            received.Add(await bids.ReadAsync(timeout.Token).ConfigureAwait(false));
+            timeout.CancelAfter(roundTrip > MinLateBidTimeout ? roundTrip : MinLateBidTimeout);
+            while (received.Count < TargetBids)
+            {
+                received.Add(await bids.ReadAsync(timeout.Token).ConfigureAwait(false));
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // Bids that arrive after the timeout are ignored.
+        }
+
+        return received;
+    }
 
     private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out VerifiedOffer? offer)
     {

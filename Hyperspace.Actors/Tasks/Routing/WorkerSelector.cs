@@ -113,6 +113,12 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             free = trusted;
         }
 
+        // Applied after trust, so that a brief outage of a trusted worker does not send the step to a stranger.
+        if (free.FindAll(t => !network.IsUnresponsive(t.PeerId)) is { Count: > 0 } responsive)
+        {
+            free = responsive;
+        }
+
         if (work.Length == 0)
         {
             return new DiscoveredToolRanker(input, []).Rank(free).Concat(free).First();

@@ -4,7 +4,6 @@ using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Routing;
@@ -31,10 +30,11 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     private readonly TaskServices _services;
     private readonly TaskNetwork _network;
     private readonly Random _random;
-    private readonly AuthorRateLimiter _offerRateLimiter = new(perWindow: 60, window: TimeSpan.FromMinutes(1), maxAuthors: 1024);
+    private readonly HashSet<string> _publicTypes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Amount> _prices = new(StringComparer.Ordinal);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private WorkersState _state = new();
+    private OfferBudget _offers = new();
 
     public WorkersActor(TaskServices services, TaskNetwork network, Random random)
     {
@@ -46,10 +46,15 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         Receive<WorkerCommands.Cancel>(cancel =>
         {
             _state = _state.Cancel(cancel);
-            Cancel(_state.FindByCaller(cancel.Peer, cancel.WorkId));
+            Cancel(_state.FindByCaller(cancel.Peer, cancel.WorkId), cancel.IsReplaced);
         });
         Receive<WorkerCommands.ReportProgress>(Report);
         Receive<GossipReceived>(OnOffer);
+        Receive<OfferBudgetRenewed>(_ =>
+        {
+            _offers = new();
+            UpdateSubscriptions(_publicTypes);
+        });
         Receive<GossipSubscribed>(_ => { });
         Receive<WorkerCommands.Complete>(Complete);
         Receive<SessionBegun>(OnSessionBegun);
@@ -130,10 +135,24 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         _prices[serve.TaskType] = serve.Price;
 
         // A subscription shows the task type to every neighbor.
-        var topic = Topics.Tasks(serve.TaskType);
-        _services.Registry.Get<ActorKeys.Gossip>().Tell(tool.Audience.IsPublic ? new GossipCommands.Subscribe(topic) : new GossipCommands.Unsubscribe(topic));
+        _publicTypes.Remove(serve.TaskType);
+        if (tool.Audience.IsPublic)
+        {
+            _publicTypes.Add(serve.TaskType);
+        }
+
+        UpdateSubscriptions([serve.TaskType]);
         registered.Agent.Tell(tool);
         StartNext();
+    }
+
+    private void UpdateSubscriptions(IEnumerable<string> taskTypes)
+    {
+        foreach (var taskType in taskTypes)
+        {
+            var (topic, isWanted) = (Topics.Tasks(taskType), _publicTypes.Contains(taskType) && !_offers.IsExhausted);
+            _services.Registry.Get<ActorKeys.Gossip>().Tell(isWanted ? new GossipCommands.Subscribe(topic) : new GossipCommands.Unsubscribe(topic));
+        }
     }
 
     /// <summary>
@@ -142,11 +161,22 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     /// </summary>
     private void OnOffer(GossipReceived message)
     {
+        if (_offers.IsExhausted)
+        {
+            return;
+        }
+
         var now = _services.Time.GetUtcNow();
+        _offers = _offers.Add(now);
+        if (_offers.IsExhausted)
+        {
+            UpdateSubscriptions(_publicTypes);
+            Timers.StartSingleTimer(typeof(OfferBudgetRenewed), new OfferBudgetRenewed(), _offers.WindowEnd - now);
+        }
+
         if (
             TaskOffers.Topic.GetRecord(message, now) is { } offer
             && _services.Directory.IsInAudience(offer.Caller.ToString(), Audience.Public)
-            && _offerRateLimiter.TryAcquire(offer.Caller.ToString(), now)
             && _state.CheckAvailability(offer.TaskType) is null
             && _prices.TryGetValue(offer.TaskType, out var price)
             && new ToolPrice(price).IsWithin(new ToolPrice(offer.Budget))
@@ -277,13 +307,13 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Cancels a work item. If an agent has already started the work, the caller is charged. Otherwise the caller is refunded.</summary>
-    private void Cancel(Work? work)
+    /// <summary>Cancels a work item. The caller is charged if an agent has already started the work, unless the caller replaced this worker.</summary>
+    private void Cancel(Work? work, bool isReplaced)
     {
         if (work is not null)
         {
             work.Agent?.Tell(new TaskCanceled(work.Id));
-            End(work, new TaskDone(null, work.Session is null ? ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.") : null));
+            End(work, new TaskDone(null, work.Session is null || isReplaced ? ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.") : null));
         }
     }
 
@@ -342,7 +372,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         _services
             .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(WorkerSelector.GetToolName(taskType)), RegisterTimeout)
             .PipeTo(Self, success: _ => new IgnoredReply());
-        _services.Registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Unsubscribe(Topics.Tasks(taskType)));
+        _publicTypes.Remove(taskType);
+        UpdateSubscriptions([taskType]);
     }
 
     // The caller can be a stranger, so the exception's text goes only to the log.
@@ -362,6 +393,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     private sealed record ReconnectTimedOut(string TaskType);
 
     private sealed record FindOrphanedTools;
+
+    private sealed record OfferBudgetRenewed;
 
     private sealed record IgnoredReply;
 }

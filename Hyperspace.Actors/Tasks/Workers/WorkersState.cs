@@ -48,7 +48,7 @@ internal sealed record WorkersState
     /// Returns whether a cancellation was already received for the given task assignment. Messages can arrive out of order, so the cancellation may come before
     /// the assignment.
     /// </summary>
-    public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Contains(new WorkerCommands.Cancel(assign.Peer, assign.WorkId));
+    public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Exists(cancel => cancel.Peer == assign.Peer && cancel.WorkId == assign.WorkId);
 
     /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>
     public Refusal? CheckAvailability(string taskType) =>

@@ -1,0 +1,95 @@
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tasks.Routing;
+
+/// <summary>
+/// Detects lost workers. The caller sends the heartbeats, and the worker's peer responds regardless of how long the work takes. Any response counts, so a peer
+/// that does not implement the method is alive too.
+/// </summary>
+/// <param name="rpc">The RPC service.</param>
+/// <param name="getRoundTrip">Returns the estimated round-trip time to a peer.</param>
+/// <param name="time">The time provider.</param>
+internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRoundTrip, TimeProvider time)
+{
+    // A timeout is waited out in slices, so that a pause of this process uses up only one of them.
+    private const int Slices = 8;
+    private static readonly TimeSpan LocalRoundTrip = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(30);
+
+    /// <summary>Returns the delay before the next heartbeat. The delay grows with the step's age, so a long step costs little traffic.</summary>
+    public static TimeSpan GetInterval(TimeSpan roundTrip, TimeSpan age) => Clamp(Max(roundTrip * 2, age / 8), MinInterval, MaxInterval);
+
+    /// <summary>Returns the timeout of a heartbeat. The timeout grows with the step's age, because a replacement discards more work.</summary>
+    public static TimeSpan GetTimeout(TimeSpan roundTrip, TimeSpan age) =>
+        Clamp(
+            Max(roundTrip * TaskLimits.HeartbeatRoundTrips, age / 4),
+            roundTrip < LocalRoundTrip ? TaskLimits.MinLocalHeartbeatTimeout : TaskLimits.MinHeartbeatTimeout,
+            TaskLimits.MaxHeartbeatTimeout
+        );
+
+    /// <summary>Sends heartbeats to a worker. Returns true when one of them times out, or false if the step ends between two heartbeats.</summary>
+    /// <param name="worker">The worker's peer.</param>
+    /// <param name="age">The time for which the step has already run.</param>
+    /// <param name="cancellationToken">Canceled when the step ends.</param>
+    public async Task<bool> WaitUntilLostAsync(PeerId worker, TimeSpan age, CancellationToken cancellationToken)
+    {
+        var started = time.GetTimestamp();
+        do
+        {
+            // Nearly every step ends during this delay, and an exception would slow down each of them.
+            await Task.Delay(GetInterval(getRoundTrip(worker), GetAge()), time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        } while (!cancellationToken.IsCancellationRequested && await IsAliveAsync(worker, GetAge(), cancellationToken).ConfigureAwait(false));
+
+        return !cancellationToken.IsCancellationRequested;
+
+        TimeSpan GetAge() => age + time.GetElapsedTime(started);
+    }
+
+    /// <summary>Returns whether a peer responds before the timeout. A heartbeat that fails earlier is repeated, because the connection may come back.</summary>
+    public async Task<bool> IsAliveAsync(PeerId worker, TimeSpan age, CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var heartbeat = SendAsync(worker, stop.Token);
+        try
+        {
+            for (var i = 0; i < Slices; i++)
+            {
+                var slice = Task.Delay(GetTimeout(getRoundTrip(worker), age) / Slices, time, stop.Token);
+                if (await Task.WhenAny(heartbeat, slice).ConfigureAwait(false) == heartbeat && await heartbeat.ConfigureAwait(false))
+                {
+                    return true;
+                }
+
+                await slice.ConfigureAwait(false);
+                heartbeat = heartbeat.IsCompleted && !await heartbeat.ConfigureAwait(false) ? SendAsync(worker, stop.Token) : heartbeat;
+            }
+
+            return heartbeat.IsCompleted && await heartbeat.ConfigureAwait(false);
+        }
+        finally
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
+
+    private static TimeSpan Clamp(TimeSpan value, TimeSpan min, TimeSpan max) => value < max ? Max(value, min) : max;
+
+    private async Task<bool> SendAsync(PeerId worker, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await rpc.CallUnaryAsync(worker, RpcMethods.TaskHeartbeat, default, TaskLimits.MaxHeartbeatTimeout, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+        catch (RpcException e)
+        {
+            return e is { IsUnsent: false, Status: not (RpcStatus.Unavailable or RpcStatus.DeadlineExceeded) };
+        }
+    }
+}
