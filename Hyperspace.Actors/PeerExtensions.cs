@@ -6,6 +6,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
@@ -62,13 +63,17 @@ public static class PeerExtensions
         services.AddTrust();
         services.AddSingleton(Ratings.IndexKind);
         services.AddSingleton(SettlementRecords.IndexKind);
+        services.AddSingleton(MatrixRecords.Kind);
+        foreach (var kind in TaskTypeRecords.Kinds)
+        {
+            services.AddSingleton(kind);
+        }
+
         services.AddNetwork(time => new Dictionary<string, TopicValidator>
         {
             [Topics.CapabilitiesPrefix] = CapabilityDigests.Topic.CreateValidator(time),
             [Topics.TrajectoriesPrefix] = TrajectoryTopicValidator.Topic.CreateValidator(time),
             [Topics.Reputation] = Ratings.Topic.CreateValidator(time),
-            [Topics.MatrixFeedback] = MatrixGossip.Topic.CreateValidator(time),
-            [Topics.MatrixModel] = MatrixGossip.Topic.CreateValidator(time),
             [Topics.Memory] = ReplicaAnnouncements.Topic.CreateValidator(time),
             [Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time),
             [Topics.Settlements] = SettlementRecords.Topic.CreateValidator(time),

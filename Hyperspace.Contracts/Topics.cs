@@ -18,12 +18,6 @@ public static class Topics
     /// <summary>The prefix of the reputation topics. It is not a topic itself.</summary>
     public const string Reputation = "hyperspace/reputation";
 
-    /// <summary>The topic for votes on search results.</summary>
-    public const string MatrixFeedback = "hyperspace/matrix/feedback";
-
-    /// <summary>The topic on which each peer publishes its tool success and failure counts, which are used for search ranking.</summary>
-    public const string MatrixModel = "hyperspace/matrix/model";
-
     /// <summary>
     /// The topic on which each peer announces the partitions (vnodes) of the distributed memory that it hosts, with a summary of their content.
     /// </summary>
@@ -68,9 +62,6 @@ public static class EnvelopeTypes
 
     /// <summary>The envelope type for a <c>PlaybookDelta</c> payload.</summary>
     public const string PlaybookDelta = "hyperspace.playbook-delta";
-
-    /// <summary>The envelope type for a <c>MatrixVotes</c> payload.</summary>
-    public const string MatrixVotes = "hyperspace.matrix-votes";
 
     /// <summary>The envelope type for a <c>MatrixDelta</c> payload.</summary>
     public const string MatrixDelta = "hyperspace.matrix-delta";
@@ -178,9 +169,6 @@ public static class RpcMethods
     /// <summary>Delivers the caller's settlement with the callee. Unary: <c>Envelope</c> that contains a <c>Settlement</c> → empty.</summary>
     public const string SettlementPut = "settlement.put";
 
-    /// <summary>Synchronizes the trajectories of a task type. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
-    public const string TrajectoriesSync = "trajectories.sync";
-
     /// <summary>
     /// Returns the complete version of a run (trajectory) that was published in truncated form. Unary: <c>TrajectoryBodyRequest</c> →
     /// <c>TrajectoryBodyReply</c>.
@@ -222,7 +210,4 @@ public static class RpcMethods
 
     /// <summary>Cancels a task. Unary: <c>TaskCancel</c> → empty.</summary>
     public const string TaskCancel = "task.cancel";
-
-    /// <summary>Synchronizes the records that peers share to rank search results. Unary: <c>MatrixSyncRequest</c> → <c>MatrixSyncReply</c>.</summary>
-    public const string MatrixSync = "matrix.sync";
 }

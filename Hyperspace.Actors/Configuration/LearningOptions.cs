@@ -103,15 +103,19 @@ public sealed record LearningOptions
     public IEmbeddingModel? Embedder { get; init; }
 
     /// <summary>
-    /// The maximum number of gossiped records accepted per minute from one author for one task type. Records over the limit are fetched later by the periodic
-    /// sync with neighbors.
+    /// The maximum number of gossiped records accepted per minute from one author for one task type. Records over the limit are dropped. The best of them
+    /// are fetched from the index later.
     /// </summary>
     public int MaxRecordsPerAuthorPerMinute { get; init; } = 120;
 
     /// <summary>
-    /// The average interval at which this peer syncs a task type's records with a random neighbor. Each task type that this peer follows is synced separately.
+    /// The minimum interval between index reads for a task type or a capability in use. It is also the maximum delay of a repeated publication. The default is
+    /// one hour.
     /// </summary>
-    public TimeSpan SyncInterval { get; init; } = TimeSpan.FromSeconds(20);
+    public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromHours(1);
+
+    /// <summary>The factor that scales the daily byte budgets for public runs, lessons and matrix sums. The default is 1.</summary>
+    public double TrafficBudgetFactor { get; init; } = 1;
 
     /// <summary>
     /// The approximate memory limit, in bytes, for the learning data of all task types in a process. When the limit is exceeded, the least recently used task

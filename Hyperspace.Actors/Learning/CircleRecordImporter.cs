@@ -1,9 +1,8 @@
 using Akka.Actor;
-using Google.Protobuf;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning;
@@ -20,7 +19,7 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
     /// <exception cref="IOException">A record could not be stored, so the batch must be delivered again.</exception>
     public async Task ImportAsync(IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
     {
-        foreach (var group in records.Where(record => record.Author != self).GroupBy(record => (TaskType: FindTaskType(record), record.Type)))
+        foreach (var group in records.Where(record => record.Author != self).GroupBy(record => (TaskType: TaskTypeRecords.FindTaskType(record), record.Type)))
         {
             if (group.Key.TaskType is not { } taskType)
             {
@@ -50,24 +49,5 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
         var results = await Task.WhenAll(runs.Select(run => store.AddAsync(taskType, run.Envelope, run.Run!))).ConfigureAwait(false);
         taskTypes.Tell(new TaskTypeMessages.CircleRunsStored(taskType, [.. runs.Where((_, i) => results[i] == RunWriteResult.Stored).Select(run => run.Run!)]));
         return results.All(result => result is RunWriteResult.Stored or RunWriteResult.AlreadyExists);
-    }
-
-    private static string? FindTaskType(SignedEnvelope record)
-    {
-        try
-        {
-            var taskType = record.Type switch
-            {
-                EnvelopeTypes.Trajectory => Trajectory.Parser.ParseFrom(record.Payload.Span).TaskType,
-                EnvelopeTypes.PlaybookDelta => PlaybookDelta.Parser.ParseFrom(record.Payload.Span).TaskType,
-                _ => ExemplarCredits.Parser.ParseFrom(record.Payload.Span).TaskType,
-            };
-            return TrajectoryRules.IsTaskType(taskType) ? taskType : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            // A malformed record must not block the records behind it.
-            return null;
-        }
     }
 }

@@ -4,7 +4,6 @@ using Akka.Persistence;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -17,7 +16,7 @@ namespace Hyperspace.Actors.Learning;
 internal sealed class FollowedTaskTypesActor : JournaledActor
 {
     /// <summary>
-    /// The maximum number of task types that a peer can follow. Each task type needs a gossip subscription and a small amount of memory, even while it is idle.
+    /// The maximum number of task types that a peer can follow. Each task type needs a small amount of memory, even while it is idle.
     /// </summary>
     public const int MaxTaskTypes = 1_024;
 
@@ -26,10 +25,9 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
 
     private readonly SortedSet<string> _followed = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _private = new(StringComparer.Ordinal);
-    private readonly AuthorRateLimiter _joinRateLimiter = new(perWindow: 1, window: TimeSpan.FromMinutes(1), maxAuthors: 64);
     private readonly IReadOnlyActorRegistry _registry;
 
-    public FollowedTaskTypesActor(IReadOnlyActorRegistry registry, TimeProvider time)
+    public FollowedTaskTypesActor(IReadOnlyActorRegistry registry)
         : base("learning-followed", Journals.Default)
     {
         _registry = registry;
@@ -39,11 +37,11 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         Command<FollowMessages.AddPrivate>(OnAddPrivate);
         Command<TrajectoryCommands.ListTaskTypes>(_ => Sender.Tell(new TrustedTaskTypes([.. _followed.Union(_private)])));
         Command<FollowMessages.GetFollowStatus>(ask => Sender.Tell(new FollowMessages.FollowStatus(ask.TaskType, _followed.Contains(ask.TaskType))));
-        Command<FollowMessages.PeerJoined>(joined =>
+        Command<TaskTypeMessages.IndexRecordStored>(stored =>
         {
-            if (_joinRateLimiter.TryAcquire(joined.Peer.ToString(), time.GetUtcNow()))
+            if (_followed.Contains(stored.TaskType))
             {
-                SendToAll(taskType => new TaskTypeMessages.SyncWith(taskType, joined.Peer));
+                _registry.Get<LearningExtensions.TaskTypes>().Tell(stored);
             }
         });
         Command<FollowMessages.StartAll>(_ => StartAll());
@@ -91,13 +89,11 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         }
     }
 
-    private void StartAll() => SendToAll(taskType => new TaskTypeMessages.Start(taskType));
-
-    private void SendToAll(Func<string, object> message)
+    private void StartAll()
     {
         foreach (var taskType in _followed)
         {
-            _registry.Get<LearningExtensions.TaskTypes>().Tell(message(taskType));
+            _registry.Get<LearningExtensions.TaskTypes>().Tell(new TaskTypeMessages.Start(taskType));
         }
     }
 }

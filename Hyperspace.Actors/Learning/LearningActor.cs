@@ -2,6 +2,8 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
@@ -13,7 +15,7 @@ namespace Hyperspace.Actors.Learning;
 
 /// <summary>
 /// Routes each learning message to the actor for the message's task type. The task type's name is validated first, because it becomes part of an entity id and
-/// a gossip topic. This actor also keeps the actors of subscribed task types running, and notifies them when a peer connects. After a crash, it resumes the
+/// a gossip topic. This actor also keeps the actors of followed task types running. After a crash, it resumes the
 /// processing of recorded runs.
 /// </summary>
 internal sealed class LearningActor : HandlerActor, IWithTimers
@@ -24,21 +26,23 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(3);
 
     private readonly IActorRef _followed;
-    private readonly ISwitch _network;
+    private readonly PeerId _localPeer;
+    private readonly RunExchange _exchange;
     private readonly ITrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LearningAccess _access;
     private readonly CircleRecordImporter _importer;
-    private IDisposable? _peerSubscription;
+    private IReadOnlyList<IDisposable> _indexSubscriptions = [];
     private IDisposable? _circleSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, ISwitch network, ITrajectoryStore store, LearningAccess access)
+    public LearningActor(IActorRef taskTypes, IActorRef followed, PeerId self, RunExchange exchange, ITrajectoryStore store, LearningAccess access)
     {
         _followed = followed;
-        _network = network;
+        _localPeer = self;
+        _exchange = exchange;
         _store = store;
         _access = access;
-        _importer = new CircleRecordImporter(network.LocalPeer, store, taskTypes, followed);
+        _importer = new CircleRecordImporter(self, store, taskTypes, followed);
         Receive<ITaskTypeMessage>(message =>
         {
             if (!TrajectoryRules.IsTaskType(message.TaskType))
@@ -96,14 +100,28 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         // message.
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
         Timers.StartSingleTimer(nameof(FindUnfinishedTaskTypes), FindUnfinishedTaskTypes.Instance, StartDelay);
-        _peerSubscription = _network.Observe(new PeerObserver(_followed));
+
+        // In a small network, every peer stores every record, so records that gossip missed take effect without a read.
+        _indexSubscriptions = _exchange.Observe(OnIndexRecordStored);
         _circleSubscription = _access.Circles.Subscribe("learning", CircleRecordImporter.Types, _importer.ImportAsync);
     }
 
     protected override void PostStop()
     {
-        _peerSubscription?.Dispose();
+        foreach (var subscription in _indexSubscriptions)
+        {
+            subscription.Dispose();
+        }
+
         _circleSubscription?.Dispose();
+    }
+
+    private void OnIndexRecordStored(SignedEnvelope record)
+    {
+        if (record.Author != _localPeer && TaskTypeRecords.FindTaskType(record) is { } taskType)
+        {
+            _followed.Tell(new TaskTypeMessages.IndexRecordStored(taskType, record), ActorRefs.NoSender);
+        }
     }
 
     // The run can belong to another task type, so its audience is looked up here.
@@ -124,15 +142,5 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private sealed class FindUnfinishedTaskTypes
     {
         public static FindUnfinishedTaskTypes Instance { get; } = new();
-    }
-
-    private sealed class PeerObserver(IActorRef followed) : ISwitchObserver
-    {
-        public void PeerIdentified(PeerRecord peer) => followed.Tell(new FollowMessages.PeerJoined(peer.Peer));
-
-        public void PeerDisconnected(PeerId peer)
-        {
-            // There is no per-peer state to remove.
-        }
     }
 }

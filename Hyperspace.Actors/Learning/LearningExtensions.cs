@@ -8,13 +8,14 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
@@ -28,16 +29,18 @@ namespace Hyperspace.Actors.Learning;
 public static class LearningExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Learning"/> and the handlers for <c>trajectories.sync</c> and <c>trajectories.body</c>. Call this method after the actor
-    /// system is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/>, <see cref="ISwitch"/>, <see cref="IPeerDirectory"/>,
-    /// <see cref="ICircleRecords"/>, <see cref="PublicTools"/> and <see cref="LessonCatalog"/>. The caller must also register
-    /// <see cref="TrajectoryTopicValidator"/> for the gossip topics that start with <see cref="Topics.TrajectoriesPrefix"/>.
+    /// Registers <see cref="ActorKeys.Learning"/> and the handler for <c>trajectories.body</c>. Call this method after the actor system is configured and
+    /// <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>,
+    /// <see cref="PeerOptions"/>, <see cref="IRpc"/>, <see cref="ISwitch"/>, <see cref="IIndex"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>,
+    /// <see cref="ITrafficBudget"/>, <see cref="PublicTools"/> and <see cref="LessonCatalog"/>. The caller must also register
+    /// <see cref="TaskTypeRecords.Kinds"/>, and <see cref="TrajectoryTopicValidator"/> for the gossip topics that start with
+    /// <see cref="Topics.TrajectoriesPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
     {
-        // Created together with the first shard region. LearningActor reads unfinished runs from this store.
+        // Created together with the first shard region. LearningActor uses them too.
         TrajectoryStore? store = null;
+        RunExchange? exchange = null;
         return builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
             .WithEntities<TaskTypes>(
@@ -64,17 +67,10 @@ public static class LearningExtensions
                     var time = resolver.GetService<TimeProvider>();
                     var bodies = new RunBodyService(identity.PeerId, rpc, network, store, time);
                     rpc.Handle(RpcMethods.TrajectoriesBody, bodies.Serve);
-                    var trajectories = new TrajectoryServices(
-                        identity,
-                        resolver.GetService<HybridClock>(),
-                        time,
-                        new SyncClient(rpc, network, RpcMethods.TrajectoriesSync, BackgroundWork.For(system, typeof(TaskTypeActor), time), "runs"),
-                        store,
-                        bodies,
-                        options.Learning.SyncInterval,
-                        Random.Shared,
-                        access
-                    )
+                    var logger = resolver.GetService<ILoggerFactory>().CreateLogger("learning");
+                    exchange = new RunExchange(resolver.GetService<IIndex>(), network, resolver.GetService<ITrafficBudget>(), options.Learning, time, logger);
+                    system.CloseAfterTermination(exchange.Dispose);
+                    var trajectories = new TrajectoryServices(identity, resolver.GetService<HybridClock>(), time, exchange, store, bodies, access)
                     {
                         InvalidateCatalog = StartCatalogUpdater(system, registry, resolver, store).Invalidate,
                     };
@@ -96,11 +92,7 @@ public static class LearningExtensions
             )
             .WithEntities<FollowedTaskTypes>(
                 "followed-task-types",
-                (_, registry, resolver) =>
-                {
-                    var time = resolver.GetService<TimeProvider>();
-                    return _ => ActorProps.Create(() => new FollowedTaskTypesActor(registry, time));
-                },
+                (_, registry, _) => _ => ActorProps.Create(() => new FollowedTaskTypesActor(registry)),
                 _ => FollowedTaskTypesActor.EntityId
             )
             .WithActors(
@@ -108,12 +100,11 @@ public static class LearningExtensions
                 {
                     var taskTypes = registry.Get<TaskTypes>();
                     var followed = registry.Get<FollowedTaskTypes>();
-                    var network = resolver.GetService<ISwitch>();
+                    var self = resolver.GetService<PeerIdentity>().PeerId;
                     var access = CreateAccess(resolver);
                     registry.Register<ActorKeys.Learning>(
-                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, network, store!, access)), "learning")
+                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, self, exchange!, store!, access)), "learning")
                     );
-                    resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesSync, TaskTypeSync.CreateService(taskTypes, followed).Serve);
                 }
             );
     }

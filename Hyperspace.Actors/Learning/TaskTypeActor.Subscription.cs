@@ -2,7 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
@@ -10,22 +13,24 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Handles the task type's gossip subscription and messages. Right after subscribing, this peer first fetches runs from its neighbors. Agents' requests for
-/// playbook lessons and example runs wait for that fetch.
+/// Handles the task type's public records. While a followed task type is in use, this peer reads it from the index and subscribes to its topic. The first
+/// requests for playbook lessons and example runs wait for the read.
 /// </summary>
 internal sealed partial class TaskTypeActor
 {
     private const int MaxPendingRequests = 64;
 
-    /// <summary>
-    /// The maximum time to wait for neighbors to send their runs after this peer subscribes to a task type. Only the first request for playbook lessons and
-    /// example runs is delayed by this wait.
-    /// </summary>
+    // The maximum time that requests wait for the first read of the index.
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(4);
 
     private readonly List<IActorRef> _pendingFollowCallers = [];
     private readonly List<(IActorRef ReplyTo, TrajectoryCommands.GetContext Question)> _pendingContextRequests = [];
+    private readonly ExchangeBudget _topicBudget;
+    private DateTimeOffset _usedAt;
     private bool _isFollowing;
+    private bool _isSubscribed;
+    private bool _isPulling;
+    private bool _isUsePending;
     private bool _isCaughtUp;
 
     private IActorRef FollowedTaskTypesRegion => _registry.Get<LearningExtensions.FollowedTaskTypes>();
@@ -44,12 +49,23 @@ internal sealed partial class TaskTypeActor
                 FollowedTaskTypesRegion.Tell(new FollowMessages.AddPrivate(_taskType));
             }
         });
-        Receive<FollowMessages.FollowedAdded>(_ => StartFollowing());
+        Receive<FollowMessages.FollowedAdded>(_ =>
+        {
+            StartFollowing();
+            OnUsed();
+        });
         Receive<FollowMessages.FollowStatus>(status =>
         {
-            if (status.IsFollowed)
+            if (status.IsFollowed && !_isFollowing)
             {
                 StartFollowing();
+                if (_isUsePending)
+                {
+                    OnUsed();
+                }
+
+                // This peer's lessons are published again when they are loaded.
+                Activate();
             }
         });
         Receive<FollowMessages.Refused>(refused =>
@@ -59,17 +75,20 @@ internal sealed partial class TaskTypeActor
             _pendingFollowCallers.Clear();
             FlushContextRequests();
         });
-        Receive<TaskTypeMessages.Start>(_ => RequestFollowStatus());
-        Receive<TaskTypeMessages.SyncWith>(ask =>
+        Receive<TaskTypeMessages.Start>(_ =>
         {
-            if (_isFollowing)
+            RequestFollowStatus();
+            if (_isSubscribed && _services.Trajectories.Time.GetUtcNow() - _usedAt >= RunExchangeLimits.TopicIdleTimeout)
             {
-                _exchange.Tell(new TrajectoryMessages.NeighborConnected(ask.Peer));
+                // The records may be outdated by the next use, so that use waits for the index again.
+                _isCaughtUp = false;
+                Unsubscribe();
             }
         });
+        Receive<TaskTypeMessages.IndexRecordStored>(stored => OnPublicRecord(stored.Envelope));
         Receive<TrajectoryMessages.CaughtUp>(_ =>
         {
-            _isCaughtUp = true;
+            (_isCaughtUp, _isPulling) = (true, false);
             if (_pendingContextRequests.Count > 0)
             {
                 _children!.Runs.Tell(new TrajectoryMessages.Rank());
@@ -116,10 +135,7 @@ internal sealed partial class TaskTypeActor
         else if (envelope.Audience.IsPublic)
         {
             _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Publish(Topics.Trajectories(publish.TaskType ?? _taskType), envelope.Bytes.ToArray()));
-            if (envelope.Type == EnvelopeTypes.Trajectory)
-            {
-                _exchange.Tell(new TrajectoryMessages.LocalRunStored());
-            }
+            _services.Trajectories.Exchange.Publish(envelope);
         }
     }
 
@@ -133,17 +149,29 @@ internal sealed partial class TaskTypeActor
             return;
         }
 
-        // Messages over the rate limit are not lost, because anti-entropy fetches them later.
+        _topicBudget.Spend(message.Data.Length, now);
+        var hasSharedBudget = _services.Trajectories.Exchange.ChargeTopics(message.Data.Length);
+        if (_isSubscribed && !(hasSharedBudget && _topicBudget.Allows(isRepeat: false, now)))
+        {
+            _log.Info("Left {0} because its daily traffic budget is spent. The task type's best records are still read from the index.", _topic);
+            Unsubscribe();
+        }
+
         if (_rateLimiter.TryAcquire(envelope.Author.ToString(), now))
         {
-            if (envelope.Type == EnvelopeTypes.Trajectory)
-            {
-                _exchange.Tell(new TrajectoryMessages.Ingest(envelope));
-            }
-            else
-            {
-                Ingest(new TrajectoryMessages.ReceivedEnvelopes([envelope], null));
-            }
+            OnPublicRecord(envelope);
+        }
+    }
+
+    private void OnPublicRecord(SignedEnvelope envelope)
+    {
+        if (envelope.Type == EnvelopeTypes.Trajectory)
+        {
+            _exchange.Tell(new TrajectoryMessages.Ingest(envelope));
+        }
+        else
+        {
+            Ingest(new TrajectoryMessages.ReceivedEnvelopes([envelope], null));
         }
     }
 
@@ -151,6 +179,7 @@ internal sealed partial class TaskTypeActor
     {
         if (_isFollowing)
         {
+            OnUsed();
             Sender.Tell(new TaskTypeFollowed(_taskType));
         }
         else if (_pendingFollowCallers.Count >= MaxPendingRequests)
@@ -183,8 +212,52 @@ internal sealed partial class TaskTypeActor
 
         _isFollowing = true;
         Context.SetReceiveTimeout(null);
-        _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(_topic));
-        _exchange.Tell(new TrajectoryMessages.Followed());
+        KeepSubscribed();
+    }
+
+    /// <summary>Renews the subscription and reads the index if a read is due. Both disclose the task type, so nothing is sent unless it is followed.</summary>
+    private void OnUsed()
+    {
+        _isUsePending = !_isFollowing;
+        if (!_isFollowing)
+        {
+            return;
+        }
+
+        KeepSubscribed();
+        if (_isPulling)
+        {
+            return;
+        }
+
+        _isPulling = _services.Trajectories.Exchange.TryBeginPull(_taskType, isBackground: _isCaughtUp);
+        if (_isPulling)
+        {
+            _exchange.Tell(new TrajectoryMessages.Pull());
+        }
+        else
+        {
+            _isCaughtUp = true;
+            FlushContextRequests();
+        }
+    }
+
+    private void KeepSubscribed()
+    {
+        _usedAt = _services.Trajectories.Time.GetUtcNow();
+
+        // Half of the topic's budget must have refilled, so that the peer does not join and leave for every message.
+        if (!_isSubscribed && _topicBudget.Allows(isRepeat: true, _usedAt) && _services.Trajectories.Exchange.ChargeTopics(0))
+        {
+            _isSubscribed = true;
+            _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(_topic));
+        }
+    }
+
+    private void Unsubscribe()
+    {
+        _isSubscribed = false;
+        _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Unsubscribe(_topic));
     }
 
     private void OnGetContext(TrajectoryCommands.GetContext request)
@@ -195,6 +268,7 @@ internal sealed partial class TaskTypeActor
             Follow();
         }
 
+        OnUsed();
         if (_isCaughtUp || !(mayFollow || _isFollowing) || _pendingContextRequests.Count >= MaxPendingRequests)
         {
             ForwardTo(_children!.Contexts, request);
@@ -210,6 +284,11 @@ internal sealed partial class TaskTypeActor
 
     private void FlushContextRequests()
     {
+        if (_pendingContextRequests.Count == 0)
+        {
+            return;
+        }
+
         Timers.Cancel(nameof(CatchUpTimedOut));
         _pendingContextRequests.ForEach(waiting => _children!.Contexts.Tell(waiting.Question, waiting.ReplyTo));
         _pendingContextRequests.Clear();

@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
@@ -41,6 +42,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     private bool _isStopping;
     private bool _shouldReactivate;
     private bool _deferredDelivered;
+    private bool _hasRepublished;
     private IReadOnlyList<SignedEnvelope>? _playbookEnvelopes;
     private IReadOnlyList<SignedEnvelope>? _contextEnvelopes;
     private long _footprint;
@@ -54,16 +56,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         _services = services;
         _registry = registry;
         _rateLimiter = new AuthorRateLimiter(services.Options.MaxRecordsPerAuthorPerMinute, window: TimeSpan.FromMinutes(1), maxAuthors: 4_096);
-        _exchange = Context.Watch(
-            Context.ActorOf(
-                ActorProps.Create(() =>
-                    new TrajectoryExchangeActor(taskType, services.Trajectories, envelope =>
-                        TrajectoryTopicValidator.ValidateEnvelope(envelope, taskType) == null
-                    )
-                ),
-                "exchange"
-            )
-        );
+        _topicBudget = new ExchangeBudget(RunExchangeLimits.TopicBytesPerDay * services.Options.TrafficBudgetFactor);
+        _exchange = Context.Watch(Context.ActorOf(ActorProps.Create(() => new TrajectoryExchangeActor(taskType, services.Trajectories)), "exchange"));
         WhenPassivated();
     }
 
@@ -141,7 +135,6 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         );
         Receive<TaskTypeMessages.CircleRunsStored>(stored => _exchange.Tell(new TrajectoryMessages.RunsStored(stored.Runs)));
         Receive<TrajectoryCommands.Get>(_exchange.Forward);
-        Receive<TaskTypeMessages.HandleSyncRequest>(compare => _exchange.Forward(new TrajectoryMessages.HandleSyncRequest(compare.Request)));
         Receive<TrajectoryMessages.WorkingSetChanged>(OnExperienceChanged);
         Receive<TrajectoryMessages.LocalRunRecorded>(kept => _children?.Contexts.Tell(kept));
         Receive<TrajectoryMessages.LocalRunReflected>(reflected =>
@@ -182,6 +175,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     private void ForwardTo(IActorRef child, object request)
     {
         child.Forward(request);
+        OnUsed();
         ReportMemory(used: true);
     }
 
@@ -217,7 +211,12 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         if (_playbookEnvelopes is not null && _contextEnvelopes is not null)
         {
             IReadOnlyList<SignedEnvelope> all = [.. _playbookEnvelopes, .. _contextEnvelopes];
-            _exchange.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. all.Where(envelope => envelope.Audience.IsPublic)]));
+            if (!_hasRepublished)
+            {
+                _hasRepublished = true;
+                _exchange.Tell(new TrajectoryMessages.Republish([.. all.Where(envelope => envelope.Author == _services.Trajectories.Identity.PeerId)]));
+            }
+
             _sharedBytes = EnvelopeMemoryFactor * all.Sum(envelope => (long)envelope.Bytes.Length);
             ReportMemory(used: false);
         }
@@ -225,7 +224,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     /// <summary>
     /// Passes signed records other than runs, received from other peers, to the child actor that persists them. If that child is stopped, the records go to the
-    /// actor that syncs with neighbors, which buffers them.
+    /// exchange actor, which buffers them.
     /// </summary>
     private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
     {
@@ -270,7 +269,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
                 return;
             }
 
-            // Stay active if this is a duplicate eviction request or if context requests are waiting for neighbors.
+            // Stay active if this is a duplicate eviction request or if context requests are waiting for the index.
             if (_reportedBytes == 0 || _pendingContextRequests.Count > 0)
             {
                 ReportMemory(used: true);
@@ -315,6 +314,12 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void OnPassivated()
     {
+        // Strangers' lessons were held only in memory.
+        if (_playbookEnvelopes?.Any(_services.Trajectories.Access.IsFromStranger) == true)
+        {
+            _services.Trajectories.Exchange.Invalidate(_taskType);
+        }
+
         (_children, _playbookEnvelopes, _contextEnvelopes) = (null, null, null);
         (_footprint, _sharedBytes, _reportedBytes) = (0, 0, 0);
         if (_isStopping)
@@ -329,7 +334,6 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
             return;
         }
 
-        _exchange.Tell(new TrajectoryMessages.Passivated());
         _services.MemoryBudget.Tell(new MemoryBudgetActor.MemoryFreed());
         Become(WhenPassivated);
         Stash.UnstashAll();

@@ -2,8 +2,6 @@ using Akka.Actor;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning;
 
@@ -11,7 +9,7 @@ namespace Hyperspace.Actors.Learning;
 internal static class TaskTypeMessages
 {
     /// <summary>
-    /// A message that starts a task type's actor, so that the actor subscribes to the task type's gossip topic. Sent for task types that this peer follows.
+    /// A message that starts a task type's actor, which then checks its gossip subscription. Sent every minute for task types that this peer follows.
     /// </summary>
     public sealed record Start(string TaskType) : ITaskTypeMessage;
 
@@ -27,15 +25,8 @@ internal static class TaskTypeMessages
     /// <summary>Requests the trusted lessons and example runs of a task type. The reply is <see cref="Catalog.TaskTypeEntries"/> or a refusal.</summary>
     public sealed record GetCatalogEntries(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>Requests a sync with a newly connected peer.</summary>
-    public sealed record SyncWith(string TaskType, PeerId Peer) : ITaskTypeMessage;
-
-    /// <summary>A neighbor's request to compare its set of records with this peer's set. The reply is a <see cref="SetSyncReply"/>.</summary>
-    public sealed record HandleSyncRequest(SetSyncRequest Request) : ITaskTypeMessage
-    {
-        /// <inheritdoc/>
-        public string TaskType => Request.Set;
-    }
+    /// <summary>Delivers a valid public record that this peer stores as an index peer. The list of followed task types passes it on to its task type.</summary>
+    public sealed record IndexRecordStored(string TaskType, SignedEnvelope Envelope) : ITaskTypeMessage, IFollowMessage;
 
     /// <summary>A message that delivers verified records from other peers to the child actor that stores them.</summary>
     /// <param name="Envelopes">The envelopes, in order of arrival.</param>
@@ -48,13 +39,8 @@ internal static class TaskTypeMessages
         public Ingest(SignedEnvelope envelope)
             : this([envelope]) { }
 
-        /// <summary>Replies with the ids of the signed records that were not stored.</summary>
-        public void Acknowledge(IEnumerable<SignedEnvelope> stored) =>
-            ReplyTo?.Tell(
-                new TrajectoryMessages.Ingested([
-                    .. Envelopes.Select(envelope => envelope.Id).Except(stored.Select(envelope => envelope.Id), StringComparer.Ordinal),
-                ])
-            );
+        /// <summary>Confirms that the envelopes were processed.</summary>
+        public void Acknowledge() => ReplyTo?.Tell(new TrajectoryMessages.Ingested());
     }
 }
 
@@ -87,7 +73,4 @@ internal static class FollowMessages
 
     /// <summary>A message that starts an actor for each task type that this peer follows, unless that actor is already running.</summary>
     public sealed record StartAll : IFollowMessage;
-
-    /// <summary>Reports that a peer has connected and was identified.</summary>
-    public sealed record PeerJoined(PeerId Peer) : IFollowMessage;
 }

@@ -1,18 +1,15 @@
 using Akka.Actor;
 using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Matrix.Sync;
 using Hyperspace.Contracts.Matrix;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Handles requests from child actors and <c>matrix.sync</c> requests from neighbors.</summary>
+/// <summary>Handles requests from child actors, and replies to searches.</summary>
 internal sealed partial class MatrixActor
 {
     private void RegisterChildHandlers()
     {
-        RegisterSyncHandlers();
         Receive<AuthorComparisonActor.GetAgreement>(get =>
             Sender.Tell(
                 new AuthorComparisonActor.Agreement(
@@ -37,35 +34,7 @@ internal sealed partial class MatrixActor
                 _embeddings!.PutQuery(embedded.Query, vector);
             }
 
-            embedded.ReplyTo.Tell(CreateReply(embedded.Request));
-        });
-    }
-
-    private void RegisterSyncHandlers()
-    {
-        Receive<MatrixSyncRequest>(request =>
-        {
-            // Send only committed data to neighbors. After a crash, this peer could replace uncommitted data with different data.
-            if (_state.Store.IsDirty)
-            {
-                _commits.Commit();
-            }
-
-            Sender.Tell(MatrixSync.CreateReply(_state, request, _services.Random));
-        });
-        Receive<MatrixSyncMessages.GetDigests>(_ => Sender.Tell(new MatrixSyncMessages.Digests(MatrixSync.CreateRequests(_state.Proofs))));
-        Receive<MatrixSyncMessages.FindMissing>(find =>
-            Sender.Tell(new MatrixSyncMessages.Missing([.. find.Keys.Where(k => !_state.Proofs.Contains(k) && !_state.Rejected.Contains(k))]))
-        );
-        Receive<MatrixSyncMessages.Merge>(merge =>
-        {
-            var hasChanges = false;
-            foreach (var (envelope, delta) in merge.Deltas)
-            {
-                hasChanges |= Merge(envelope, delta);
-            }
-
-            Sender.Tell(new MatrixSyncMessages.Merged(hasChanges));
+            ReplyToSearch(embedded.Request, embedded.ReplyTo);
         });
     }
 
@@ -82,15 +51,27 @@ internal sealed partial class MatrixActor
         }
         else
         {
-            Sender.Tell(CreateReply(request));
+            ReplyToSearch(request, Sender);
         }
     }
 
-    private object CreateReply(object request) =>
-        request switch
+    private void ReplyToSearch(object request, IActorRef replyTo)
+    {
+        switch (request)
         {
-            MatrixCommands.Search search => new MatrixHits(_state.Search(search.Query, search.Types, search.Limit, GetEmbeddingHits(search.Query))),
-            MatrixMessages.Score score => new MatrixMessages.Scores(_state.Score(score.Query, GetEmbeddingHits(score.Query))),
-            _ => throw new ArgumentOutOfRangeException(nameof(request), request, "This request type does not use embeddings."),
-        };
+            case MatrixCommands.Search search:
+                var limit = Math.Max(search.Limit, MatrixExchangeLimits.CandidatesPerSearch);
+                var hits = _state.Search(search.Query, search.Types, limit, GetEmbeddingHits(search.Query));
+                replyTo.Tell(new MatrixHits([.. hits.Take(search.Limit)]));
+                FetchCandidates(hits.Select(hit => hit.Capability.Id));
+                break;
+            case MatrixMessages.Score score:
+                var scores = _state.Score(score.Query, GetEmbeddingHits(score.Query));
+                replyTo.Tell(new MatrixMessages.Scores(scores));
+                FetchCandidates(scores.OrderByDescending(match => match.Value.Score).Select(match => match.Key));
+                break;
+            default:
+                throw new ArgumentOutOfRangeException(nameof(request), request, "This request type does not use embeddings.");
+        }
+    }
 }

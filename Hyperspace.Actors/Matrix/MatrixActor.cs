@@ -8,62 +8,55 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Model;
-using Hyperspace.Actors.Matrix.Sync;
+using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;
-using Hyperspace.Contracts.Transport;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
 /// Searches all capabilities (such as tools) known to this peer, and improves their ranking based on which uses succeeded. Changes are persisted to
-/// <c>matrix.db</c> before the actor replies or gossips. Changes that arrive while a commit is pending are included in that commit. This actor supplies data to
-/// its children, <see cref="MatrixSyncActor"/> and <see cref="AuthorComparisonActor"/>. If an embedding model is configured, it also has an
-/// <see cref="EmbedderActor"/> as a child.
+/// <c>matrix.db</c> before the actor replies or publishes. Changes that arrive while a commit is pending are included in that commit. This actor supplies data
+/// to its child <see cref="AuthorComparisonActor"/>. If an embedding model is configured, it also has an <see cref="EmbedderActor"/> as a child.
 /// </summary>
 internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 {
-    // Outcomes are batched for this long, then published as one delta.
-    private static readonly TimeSpan PublishDelay = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan MergeTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan FullWarningInterval = TimeSpan.FromMinutes(10);
 
-    // Rejected envelopes are requested again after one to two of these intervals.
-    private static readonly TimeSpan RejectedKeyAgingInterval = TimeSpan.FromMinutes(15);
-
-    // Using another author's vote to choose the mixture costs one search, so it is rate limited.
-    private const int MaxValidationsPerSecond = 8;
-
     private readonly MatrixServices _services;
     private readonly string _localPeerId;
-    private readonly IActorRef _gossip;
     private readonly MatrixState _state;
     private readonly GroupCommit _commits;
     private readonly CapabilityEmbeddings? _embeddings;
     private readonly IActorRef _comparison;
     private readonly IActorRef _embedder = ActorRefs.Nobody;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly HashSet<string> _unpublished = new(StringComparer.Ordinal);
     private readonly Action _onDirectoryChanged;
     private IDisposable? _circleRecords;
     private DateTimeOffset _lastFullWarning = DateTimeOffset.MinValue;
-    private long _validationSecond;
-    private int _validations;
 
     /// <summary>Opens the matrix store and starts the child actors.</summary>
     public MatrixActor(MatrixServices services, IReadOnlyActorRegistry registry)
     {
         _services = services;
         _localPeerId = services.Identity.PeerId.ToString();
-        _gossip = registry.Get<ActorKeys.Gossip>();
+        var (interval, factor) = (services.Options.RefreshInterval, services.Options.TrafficBudgetFactor);
+        _outbox = new SumsOutbox(new ExchangeBudget(MatrixExchangeLimits.PublishBytesPerDay * factor), interval);
+        _pulls = new PullSchedule(
+            new ExchangeBudget(MatrixExchangeLimits.FetchBytesPerDay * factor),
+            interval,
+            MatrixExchangeLimits.MaxFetchBytes,
+            MatrixExchangeLimits.MaxRecordsPerCapability
+        );
         var store = MatrixStore.Open(services.DataDirectory, out var resetReason);
         if (resetReason is not null)
         {
             _log.Warning(
                 "The capability matrix (the tool search data) is starting empty. Its old database file was renamed because {0}. "
-                    + "Data that was received by gossip will be restored from neighboring peers.",
+                    + "Other peers' data will be fetched again when it is needed.",
                 resetReason
             );
         }
@@ -98,7 +91,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         _comparison = Context.ActorOf(ActorProps.Create(() => new AuthorComparisonActor(self, registry, services)), "author-comparison");
-        Context.ActorOf(ActorProps.Create(() => new MatrixSyncActor(self, services)), "sync");
 
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MatrixCommands.Search>(search =>
@@ -117,13 +109,10 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixCommands.Feedback>(OnFeedback);
         Receive<MatrixCommands.Observe>(OnObserve);
         Receive<MatrixMessages.Offered>(OnOffered);
-        Receive<GossipReceived>(OnGossip);
         Receive<CircleDeltas>(OnCircleDeltas);
-        Receive<GossipSubscribed>(_ => { });
-        Receive<GossipPublished>(_ => { });
-        Receive<Refusal>(refusal => _log.Warning("Failed to gossip capability outcomes: {0}", refusal.Message));
         Receive<Tick>(OnTick);
         RegisterChildHandlers();
+        RegisterExchangeHandlers();
     }
 
     /// <summary>
@@ -141,10 +130,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        _gossip.Tell(new GossipCommands.Subscribe(Topics.MatrixFeedback));
-        _gossip.Tell(new GossipCommands.Subscribe(Topics.MatrixModel));
         Timers.StartPeriodicTimer(Tick.Expire, Tick.Expire, ExpiryInterval);
-        Timers.StartPeriodicTimer(Tick.ForgetRejected, Tick.ForgetRejected, RejectedKeyAgingInterval);
         _services.Directory.Changed += _onDirectoryChanged;
 
         // Merging is idempotent, so delivery starts from the oldest record. This also restores the sums after the store was lost.
@@ -152,10 +138,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _circleRecords = _services.CircleRecords.Subscribe(null, [EnvelopeTypes.MatrixDelta], (records, cancellationToken) =>
             self.Ask<Akka.Done>(new CircleDeltas([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]), MergeTimeout, cancellationToken)
         );
-        foreach (var capability in _state.Unpublished)
-        {
-            SchedulePublish(capability);
-        }
+        StartExchange();
     }
 
     protected override void PreRestart(Exception reason, object message)
@@ -172,6 +155,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         _services.Directory.Changed -= _onDirectoryChanged;
         _circleRecords?.Dispose();
+        StopExchange();
         if (_state.Store.IsDirty)
         {
             try
@@ -189,7 +173,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private void OnFeedback(MatrixCommands.Feedback vote)
     {
-        // Redact first, because the query can leave this peer: as text in a public vote, and as hashed words in the sums.
+        // Redact first, because the query can leave this peer as hashed words in the sums.
         var query = Redaction.Apply(vote.Query);
         if (MatrixValidation.Validate(vote with { Query = query }) is { } refusal)
         {
@@ -211,21 +195,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var (replyTo, self, sharing) = (Sender, Self, _state.Restrict(vote.Id, vote.Sharing));
-        var ordinal = _state.Model.Find(_localPeerId, vote.Id).Outcomes;
         Share(vote.Id, sharing);
-        _commits.Schedule(
-            () =>
-            {
-                if (sharing.Audience.IsPublic && ordinal > 0)
-                {
-                    var envelope = MatrixGossip.SealVote(_services.Identity, vote.Id, query, vote.Vote > 0, ordinal, _services.Clock.Next());
-                    _gossip.Tell(new GossipCommands.Publish(Topics.MatrixFeedback, envelope.Bytes.ToArray()), self);
-                }
-
-                replyTo.Tell(new MatrixVoteRecorded(outcomes) { Sharing = sharing }, self);
-            },
-            replyTo
-        );
+        _commits.Schedule(() => replyTo.Tell(new MatrixVoteRecorded(outcomes) { Sharing = sharing }, self), replyTo);
         NotifyOutcomesChanged();
     }
 
@@ -251,6 +222,9 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         if (sharing.PublishesCounts)
         {
             SchedulePublish(capability);
+
+            // A read discloses that this peer uses the capability, so it follows the same rule as the counts.
+            Fetch([capability]);
         }
 
         if (
@@ -258,7 +232,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             && _state.Model.Find(OutcomeSource.Create(_localPeerId, sharing.Audience), capability) is { Outcomes: > 0 } sums
         )
         {
-            var record = MatrixGossip.SealCircleDelta(_services.Identity, sums.ToWire(capability), sharing.Audience, _services.Clock.Next());
+            var record = MatrixRecords.SealCircleDelta(_services.Identity, sums.ToWire(capability), sharing.Audience, _services.Clock.Next());
             _commits.Schedule(() => _ = _services.CircleRecords.PublishAsync(record));
         }
     }
@@ -267,7 +241,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         foreach (var (id, bytes) in deltas.Records)
         {
-            if (SignedEnvelope.OpenStored(bytes, id) is { } record && MatrixGossip.ReadDelta(record) is { } delta)
+            if (SignedEnvelope.OpenStored(bytes, id) is { } record && MatrixRecords.ReadDelta(record) is { } delta)
             {
                 _state.MergeFromCircle(record, delta);
             }
@@ -299,58 +273,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _embedder.Tell(EmbedderActor.CapabilitiesChanged.Instance);
     }
 
-    private void OnGossip(GossipReceived message)
-    {
-        if (MatrixGossip.Topic.GetRecord(message, _services.Time.GetUtcNow()) is not { } record)
-        {
-            return;
-        }
-
-        var author = record.Envelope.Author.ToString();
-        if (record.Votes is { } votes && author != _localPeerId)
-        {
-            foreach (var vote in votes.Votes)
-            {
-                if (_state.ApplyVote(author, vote, TryAcquireValidation) == VoteResult.Applied)
-                {
-                    NotifyOutcomesChanged();
-                }
-            }
-
-            _commits.Schedule();
-        }
-        else if (record.Delta is { } delta)
-        {
-            Merge(record.Envelope, delta);
-        }
-    }
-
-    private bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
-    {
-        if (MatrixGossip.IsLegacyDelta(envelope))
-        {
-            _state.Rejected.Add(MatrixProofs.GetKey(envelope));
-            return false;
-        }
-
-        var hasChanges = _state.Merge(envelope, delta);
-        if (hasChanges)
-        {
-            NotifyOutcomesChanged();
-        }
-
-        _commits.Schedule();
-        return hasChanges;
-    }
-
-    private bool TryAcquireValidation()
-    {
-        var second = _services.Time.GetUtcNow().ToUnixTimeSeconds();
-        _validations = second == _validationSecond ? _validations + 1 : 1;
-        _validationSecond = second;
-        return _validations <= MaxValidationsPerSecond;
-    }
-
     private void OnTick(Tick tick)
     {
         if (ReferenceEquals(tick, Tick.Commit))
@@ -359,41 +281,17 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
         else if (ReferenceEquals(tick, Tick.Publish))
         {
-            Publish();
+            PublishDueSums();
         }
         else if (ReferenceEquals(tick, Tick.Expire))
         {
             _state.Index.Expire(_services.Time.GetUtcNow().ToUnixTimeMilliseconds());
             _commits.Schedule();
         }
-        else if (ReferenceEquals(tick, Tick.DirectoryChanged))
+        else
         {
             _state.OnDirectoryChanged();
             _commits.Schedule();
-        }
-        else
-        {
-            _state.Rejected.Age();
-        }
-    }
-
-    private void SchedulePublish(string capability)
-    {
-        if (_unpublished.Add(capability) && _unpublished.Count == 1)
-        {
-            Timers.StartSingleTimer(Tick.Publish, Tick.Publish, PublishDelay);
-        }
-    }
-
-    private void Publish()
-    {
-        var sums = _unpublished.Order(StringComparer.Ordinal).Select(c => _state.Model.Find(_localPeerId, c).ToWire(c)).Where(s => s.Outcomes > 0).ToList();
-        _unpublished.Clear();
-        var self = Self;
-        foreach (var (envelope, content) in MatrixGossip.SealDeltas(_services.Identity, sums, _services.Clock.Next))
-        {
-            _state.Merge(envelope, [.. content.Select(s => (s.Capability, _state.Model.Find(_localPeerId, s.Capability)))]);
-            _commits.Schedule(() => _gossip.Tell(new GossipCommands.Publish(Topics.MatrixModel, envelope.Bytes.ToArray()), self));
         }
     }
 
@@ -405,6 +303,5 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         public static readonly Tick Publish = new("publish");
         public static readonly Tick DirectoryChanged = new("directory-changed");
         public static readonly Tick Expire = new("expire");
-        public static readonly Tick ForgetRejected = new("forget-rejected");
     }
 }

@@ -11,6 +11,9 @@ internal static class MatrixMessages
     /// <param name="Expires">The time at which the capabilities are removed unless they are renewed.</param>
     public sealed record Offered(string PeerId, IReadOnlyList<Capability> Capabilities, DateTimeOffset Expires);
 
+    /// <summary>A message that fetches other authors' sums for known public capabilities, unless they were fetched recently. No reply is sent.</summary>
+    public sealed record Fetch(IReadOnlyList<string> Capabilities);
+
     /// <summary>Requests the scores of the capabilities that match a query. The reply is <see cref="Scores"/>.</summary>
     public sealed record Score(string Query);
 

@@ -6,7 +6,6 @@ using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Reputation;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix;
 
@@ -17,12 +16,6 @@ namespace Hyperspace.Actors.Matrix;
 /// </summary>
 internal sealed class MatrixState : IDisposable
 {
-    // The minimum weight that an author needs for its votes to influence the choice of mixture.
-    private const double MinWeightToValidate = 0.5;
-
-    // Freed pages stay in the file, so the quota is also enforced while a large delta is merged.
-    private const int SumsPerQuotaCheck = 32;
-
     private readonly string _localPeerId;
     private readonly ITrust? _trust;
     private readonly MatrixModel _model;
@@ -40,17 +33,17 @@ internal sealed class MatrixState : IDisposable
     /// <param name="store">The backing store.</param>
     /// <param name="self">The id of this peer.</param>
     /// <param name="trust">The source of author weights, or null to weight all authors equally.</param>
-    /// <param name="maxSize">The maximum total size of the sums and envelopes, in the units of <see cref="MatrixEviction"/>.</param>
+    /// <param name="maxSize">The maximum total size of the sums, in the units of <see cref="OutcomeSums.Size"/>.</param>
     /// <param name="directory">The user's trust decisions, or null if no peer is a stranger.</param>
     public MatrixState(MatrixStore store, string self, ITrust? trust, long maxSize = MatrixEviction.MaxSize, IPeerDirectory? directory = null)
     {
         trust = directory is null ? trust : new SourceTrust(trust, directory);
         (Store, _localPeerId, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.GetWeight);
         _model = new MatrixModel(self);
-        Proofs = store.LoadSums(_model, self);
+        store.LoadSums(_model, self);
         _model.Changed += StoreSums;
-        _eviction = new MatrixEviction(_model, Proofs, trust, maxSize);
-        _strangerQuota = directory is null ? null : new StrangerSumsQuota(_model, Proofs, trust!, directory);
+        _eviction = new MatrixEviction(_model, trust, maxSize);
+        _strangerQuota = directory is null ? null : new StrangerSumsQuota(_model, trust!, directory);
         LocalOutcomes = store.LoadOutcomes();
         Index = new CapabilityIndex(store, self, directory: directory);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
@@ -71,14 +64,6 @@ internal sealed class MatrixState : IDisposable
     /// <summary>Every author's success and failure counts for each capability.</summary>
     public MatrixModel Model => _model;
 
-    /// <summary>
-    /// The index of the signed envelopes that contain each author's success and failure counts. These envelopes can be forwarded to other peers.
-    /// </summary>
-    public MatrixProofs Proofs { get; }
-
-    /// <summary>The keys of the signed envelopes that this peer has rejected, so that they are not requested again.</summary>
-    public RejectedKeys Rejected { get; } = new();
-
     /// <summary>The search index of known capabilities.</summary>
     public CapabilityIndex Index { get; }
 
@@ -88,9 +73,14 @@ internal sealed class MatrixState : IDisposable
     /// <summary>The statistics that determine how much weight each ranking method gets in a search, based on past accuracy.</summary>
     public Fusion Fusion { get; private set; }
 
-    /// <summary>The capabilities, such as tools, whose public sums have outcomes that this peer has not published yet.</summary>
-    public IEnumerable<string> Unpublished =>
-        _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
+    /// <summary>Returns the capabilities whose public sums are published at startup: those with unpublished outcomes, and the most recently used.</summary>
+    public IReadOnlyList<string> GetCapabilitiesToRepublish()
+    {
+        var (sums, published) = (_model.GetSums(_localPeerId), Store.LoadPublished(_localPeerId));
+        var recent = LocalOutcomes.All.Reverse().Select(o => o.Capability).Where(sums.ContainsKey).Distinct(StringComparer.Ordinal);
+        var unpublished = sums.Where(s => s.Value.Outcomes > published.GetValueOrDefault(s.Key)).Select(s => s.Key);
+        return [.. recent.Take(MatrixExchangeLimits.RepublishedCapabilities).Union(unpublished, StringComparer.Ordinal)];
+    }
 
     /// <summary>Returns the capabilities that match a query, best first.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded)
@@ -147,83 +137,21 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Applies another author's vote, which reports one success or failure of a capability. The vote is provisional until the author publishes signed totals
-    /// that include it.
+    /// Merges an author's verified public sums for a capability. The author can be this peer, if it lost its data and fetches it back. Returns whether the sums
+    /// were new.
     /// </summary>
-    /// <param name="author">The author of the vote.</param>
-    /// <param name="vote">The vote to apply.</param>
-    /// <param name="mayValidate">
-    /// Returns whether the vote may be used to choose the mixture, which costs one search. Called only if the vote is otherwise eligible.
-    /// </param>
-    public VoteResult ApplyVote(string author, MatrixVote vote, Func<bool> mayValidate)
+    public bool Merge(string author, string capability, OutcomeSums sums)
     {
-        if (_model.GetOutcomeCount(author) == 0 && (vote.Ordinal > 1 || !_eviction.TryAdmit(author, 1)))
+        if (!_eviction.TryAdmit(author, sums.Outcomes) || !_model.Merge(author, capability, sums))
         {
-            return vote.Ordinal > 1 ? VoteResult.OutOfOrder : VoteResult.Refused;
+            return false;
         }
 
-        if (
-            vote.Ordinal == _model.Find(author, vote.Capability).Outcomes + 1
-            && !MatrixModel.IsOfferedBy(author, vote.Capability)
-            && WeightOf(author) >= MinWeightToValidate
-            && Index.Contains(vote.Capability)
-            && mayValidate()
-        )
-        {
-            EvaluateMixtures([(vote.Capability, vote.Vote > 0)], vote.Query, []);
-        }
-
-        var result = _model.Apply(author, vote.Capability, vote.Ordinal, GetTerms(vote.Query), vote.Vote > 0);
         Shrink();
-        return result;
+        return true;
     }
 
-    /// <summary>
-    /// Merges a verified message with an author's success and failure totals (a delta). The author can be this peer itself, if it lost its own data and is
-    /// fetching it back from other peers. Returns whether the message contained new data.
-    /// </summary>
-    public bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
-    {
-        var (author, key) = (envelope.Author.ToString(), MatrixProofs.GetKey(envelope));
-        var (hasChanges, proves) = (false, false);
-        if (_eviction.TryAdmit(author, delta.Aggregate(0UL, (sum, d) => sum + d.Sums.Outcomes)))
-        {
-            foreach (var (i, (capability, sums)) in delta.Index())
-            {
-                if (i % SumsPerQuotaCheck == SumsPerQuotaCheck - 1)
-                {
-                    _strangerQuota?.Shrink();
-                }
-
-                var result = _model.Merge(author, capability, sums);
-                hasChanges |= result == SumsResult.Updated;
-                if (
-                    result != SumsResult.Refused
-                    && Proofs.Put(author, capability, sums.Outcomes, (key, envelope.Bytes.Length), result == SumsResult.Same, out var releasedKey)
-                )
-                {
-                    proves = true;
-                    Store.PutProof(author, capability, sums.Outcomes, key);
-                    RejectEnvelope(releasedKey);
-                }
-            }
-
-            Shrink();
-        }
-
-        if (!Proofs.Contains(key))
-        {
-            Rejected.Add(key);
-        }
-        else if (proves)
-        {
-            Store.PutEnvelope(key, author, envelope.Bytes);
-        }
-
-        return hasChanges;
-    }
-
-    /// <summary>Merges a delta that arrived as a circle record. The envelope is not stored here, so <c>matrix.sync</c> cannot serve it.</summary>
+    /// <summary>Merges a delta that arrived as a circle record.</summary>
     public void MergeFromCircle(SignedEnvelope record, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
         var source = OutcomeSource.Create(record.Author.ToString(), record.Audience);
@@ -238,32 +166,11 @@ internal sealed class MatrixState : IDisposable
         }
     }
 
-    /// <summary>Applies the strangers' quotas after a change of the directory. Envelopes that did not fit may be requested again.</summary>
+    /// <summary>Applies the strangers' quotas after a change of the directory.</summary>
     public void OnDirectoryChanged()
     {
-        Rejected.Clear();
         Index.ApplyStrangerQuota();
         Shrink();
-    }
-
-    /// <summary>Returns the signed envelopes with the requested keys, up to a size limit. Unknown keys are skipped without reading from disk.</summary>
-    /// <param name="wanted">The keys of the requested envelopes.</param>
-    /// <param name="maxSize">The number of bytes after which no further envelope is added.</param>
-    public IEnumerable<byte[]> GetEnvelopes(IEnumerable<ulong> wanted, int maxSize)
-    {
-        foreach (var key in wanted.Where(Proofs.Contains))
-        {
-            if (maxSize <= 0)
-            {
-                yield break;
-            }
-
-            if (Store.FindEnvelope(key) is { } envelope)
-            {
-                maxSize -= envelope.Length;
-                yield return envelope;
-            }
-        }
     }
 
     /// <summary>Replaces the capabilities that a peer offers. Returns the number that were rejected because the index is full.</summary>
@@ -415,27 +322,5 @@ internal sealed class MatrixState : IDisposable
         return outcomes;
     }
 
-    private void StoreSums(SumsChange change)
-    {
-        // Circle records are merged again at every start.
-        if (change.After.CompareTo(change.Before) != 0)
-        {
-            Store.PutSums(change.Author, change.Capability, change.After);
-        }
-
-        if (change.After.Outcomes == 0)
-        {
-            Store.RemoveProof(change.Author, change.Capability);
-            RejectEnvelope(Proofs.Remove(change.Author, change.Capability));
-        }
-    }
-
-    private void RejectEnvelope(ulong? key)
-    {
-        if (key is { } removed)
-        {
-            Store.RemoveEnvelope(removed);
-            Rejected.Add(removed);
-        }
-    }
+    private void StoreSums(SumsChange change) => Store.PutSums(change.Author, change.Capability, change.After);
 }

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Stores each author's success and failure counts, and the signed envelopes in which the counts were published.</summary>
+/// <summary>Stores each author's success and failure counts, and how many of this peer's own outcomes were published.</summary>
 internal sealed partial class MatrixStore
 {
     /// <summary>Writes one author's success and failure counts for a capability. The row is deleted if the counts are empty.</summary>
@@ -25,15 +25,12 @@ internal sealed partial class MatrixStore
         }
     }
 
-    /// <summary>
-    /// Loads every author's success and failure counts into the in-memory model. Returns an index of the signed envelopes that contain those counts. Index
-    /// entries and envelopes that are no longer referenced are deleted.
-    /// </summary>
+    /// <summary>Loads every author's success and failure counts into the in-memory model.</summary>
     /// <param name="model">The empty model to fill.</param>
     /// <param name="self">The id of this peer.</param>
-    public MatrixProofs LoadSums(MatrixModel model, string self)
+    public void LoadSums(MatrixModel model, string self)
     {
-        // Before audiences existed, sums had the words of all queries. This peer's sums become private, and no envelope from that time is served.
+        // Before audiences existed, sums had the words of all queries. This peer's sums become private.
         if (Write("INSERT OR IGNORE INTO counters VALUES ('audiences', 1)") > 0)
         {
             Write("INSERT OR REPLACE INTO sums SELECT '', capability, sums FROM sums WHERE author = $self", ("$self", self));
@@ -41,86 +38,38 @@ internal sealed partial class MatrixStore
             Write("DELETE FROM proofs");
         }
 
-        Write(
-            """
-            DELETE FROM proofs WHERE NOT EXISTS (SELECT 1 FROM sums WHERE sums.author = proofs.author AND sums.capability = proofs.capability)
-              OR NOT EXISTS (SELECT 1 FROM envelopes WHERE envelopes.key = proofs.key)
-            """
-        );
-        Write("DELETE FROM envelopes WHERE key NOT IN (SELECT key FROM proofs)");
-        var proofs = new MatrixProofs();
-        var (loadedKey, delta) = (0UL, (IReadOnlyList<(string Capability, OutcomeSums Sums)>)[]);
-        using var reader = Read(
-            """
-            SELECT s.author, s.capability, s.sums, p.outcomes, p.key, length(e.bytes) FROM sums s
-            LEFT JOIN proofs p ON p.author = s.author AND p.capability = s.capability LEFT JOIN envelopes e ON e.key = p.key ORDER BY p.key
-            """
-        );
+        // Earlier versions stored other authors' envelopes in order to serve them. The tables remain, so that those versions still open the file.
+        Write("DELETE FROM envelopes");
+        Write("DELETE FROM proofs WHERE author <> $self OR capability NOT IN (SELECT capability FROM sums WHERE author = $self)", ("$self", self));
+        using var reader = Read("SELECT author, capability, sums FROM sums");
         while (reader.Read())
         {
-            if (OutcomeSums.FromWire(MatrixSums.Parser.ParseFrom((byte[])reader[2])) is not { } sums)
+            if (OutcomeSums.FromWire(MatrixSums.Parser.ParseFrom((byte[])reader[2])) is { } sums)
             {
-                continue;
+                model.Merge(reader.GetString(0), reader.GetString(1), sums);
             }
-
-            var (author, capability, proven) = (reader.GetString(0), reader.GetString(1), OutcomeSums.Empty);
-            if (!reader.IsDBNull(4) && !reader.IsDBNull(5))
-            {
-                var (outcomes, key) = ((ulong)reader.GetInt64(3), unchecked((ulong)reader.GetInt64(4)));
-                proven = outcomes == sums.Outcomes ? sums : ReadProvenSums(author, key, capability);
-                if (proven.Outcomes > 0)
-                {
-                    proofs.Put(author, capability, outcomes, (key, reader.GetInt32(5)), same: false, out _);
-                }
-            }
-
-            model.Restore(author, capability, sums, proven);
-        }
-
-        return proofs;
-
-        // If votes are ahead of the last delta, the proven sums are available only from that delta's envelope.
-        OutcomeSums ReadProvenSums(string author, ulong key, string capability)
-        {
-            if (loadedKey != key)
-            {
-                (loadedKey, delta) = (key, FindEnvelope(key) is { } bytes ? MatrixGossip.ReadStoredDelta(author, bytes) ?? [] : []);
-            }
-
-            return delta.Where(d => d.Capability == capability).Select(d => d.Sums).Aggregate(OutcomeSums.Empty, (a, b) => a.CompareTo(b) >= 0 ? a : b);
         }
     }
 
-    /// <summary>Records which signed envelope contains an author's outcome counts for a capability.</summary>
-    public void PutProof(string author, string capability, ulong outcomes, ulong key) =>
+    /// <summary>Records the number of outcomes in the sums that this peer last published for a capability.</summary>
+    public void PutPublished(string self, string capability, ulong outcomes) =>
         Write(
-            "INSERT OR REPLACE INTO proofs VALUES ($author, $capability, $outcomes, $key)",
-            ("$author", author),
+            "INSERT OR REPLACE INTO proofs VALUES ($self, $capability, $outcomes, 0)",
+            ("$self", self),
             ("$capability", capability),
-            ("$outcomes", (long)outcomes),
-            ("$key", unchecked((long)key))
+            ("$outcomes", (long)outcomes)
         );
 
-    /// <summary>Deletes the link between an author's success and failure counts for a capability and the signed message that contains them.</summary>
-    public void RemoveProof(string author, string capability) =>
-        Write("DELETE FROM proofs WHERE author = $author AND capability = $capability", ("$author", author), ("$capability", capability));
-
-    /// <summary>Stores an envelope.</summary>
-    public void PutEnvelope(ulong key, string author, ReadOnlyMemory<byte> bytes) =>
-        Write(
-            "INSERT OR IGNORE INTO envelopes VALUES ($key, $author, $bytes)",
-            ("$key", unchecked((long)key)),
-            ("$author", author),
-            ("$bytes", bytes.ToArray())
-        );
-
-    /// <summary>Deletes an envelope.</summary>
-    public void RemoveEnvelope(ulong key) => Write("DELETE FROM envelopes WHERE key = $key", ("$key", unchecked((long)key)));
-
-    /// <summary>Returns an envelope's bytes, or null if the envelope is not stored.</summary>
-    public byte[]? FindEnvelope(ulong key)
+    /// <summary>Returns the number of outcomes that this peer has published, by capability.</summary>
+    public IReadOnlyDictionary<string, ulong> LoadPublished(string self)
     {
-        using var reader = Read("SELECT bytes FROM envelopes WHERE key = $key", ("$key", unchecked((long)key)));
-        return reader.Read() ? (byte[])reader[0] : null;
+        var published = new Dictionary<string, ulong>(StringComparer.Ordinal);
+        using var reader = Read("SELECT capability, outcomes FROM proofs WHERE author = $self", ("$self", self));
+        while (reader.Read())
+        {
+            published[reader.GetString(0)] = (ulong)reader.GetInt64(1);
+        }
+
+        return published;
     }
 }

@@ -15,9 +15,9 @@ internal static class MatrixValidation
         search switch
         {
             { Limit: < 1 or > MaxLimit } => new Refusal(ErrorCodes.InvalidParams, $"Invalid limit: expected 1 to {MaxLimit}."),
-            _ when string.IsNullOrWhiteSpace(search.Query) || search.Query.Length > MatrixGossip.MaxQueryLength => new Refusal(
+            _ when string.IsNullOrWhiteSpace(search.Query) || search.Query.Length > MatrixRecords.MaxQueryLength => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid query: expected a task description of 1 to {MatrixGossip.MaxQueryLength} characters."
+                $"Invalid query: expected a task description of 1 to {MatrixRecords.MaxQueryLength} characters."
             ),
             _ when search.Types.Any(t => t is not ("tool" or "skill" or "agent")) => new Refusal(
                 ErrorCodes.InvalidParams,
@@ -32,13 +32,13 @@ internal static class MatrixValidation
         vote switch
         {
             { Vote: not (1 or -1) } => new Refusal(ErrorCodes.InvalidParams, "Invalid vote: expected 1 or -1."),
-            _ when !MatrixGossip.IsCapabilityId(vote.Id) => new Refusal(
+            _ when !MatrixRecords.IsCapabilityId(vote.Id) => new Refusal(
                 ErrorCodes.InvalidParams,
                 "Invalid id: expected a capability id returned by matrix.search."
             ),
             _ when !CanLearn(vote.Id, vote.Query) => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid query: expected the original search text, with at least one searchable word and at most {MatrixGossip.MaxQueryLength} characters."
+                $"Invalid query: expected the original search text, with at least one searchable word and at most {MatrixRecords.MaxQueryLength} characters."
             ),
             _ => null,
         };
@@ -48,5 +48,5 @@ internal static class MatrixValidation
     /// limit and contain a searchable word.
     /// </summary>
     public static bool CanLearn(string capability, string query) =>
-        MatrixGossip.IsCapabilityId(capability) && query.Length <= MatrixGossip.MaxQueryLength && MatrixTerms.Tokenize(query).Any();
+        MatrixRecords.IsCapabilityId(capability) && query.Length <= MatrixRecords.MaxQueryLength && MatrixTerms.Tokenize(query).Any();
 }

@@ -43,7 +43,6 @@ internal static class RecordSummaries
             EnvelopeTypes.Capabilities => [DescribeTools(CapabilityRecord.Parser.ParseFrom(payload))],
             EnvelopeTypes.CapabilityDigest => [new(SharedKinds.Sync, "Digest that renews or announces this peer's tool descriptions")],
             EnvelopeTypes.CapabilityTerms => [new(SharedKinds.Sync, "Hashes of the words in the descriptions of this peer's public tools")],
-            EnvelopeTypes.MatrixVotes => [.. MatrixVotes.Parser.ParseFrom(payload).Votes.Select(DescribeVote)],
             EnvelopeTypes.MatrixDelta => [new(SharedKinds.Vote, "Success and failure counts of tools")],
             EnvelopeTypes.Rating => [DescribeRating(Rating.Parser.ParseFrom(payload))],
             EnvelopeTypes.Settlement => [new(SharedKinds.Payment, "Settlement: the net amounts between this peer and its counterparties")],
@@ -83,9 +82,6 @@ internal static class RecordSummaries
         var names = record.Tools.Select(tool => tool.Name).Concat(record.Others.Select(other => other.Name)).DefaultIfEmpty("none");
         return Summary.FromNames(SharedKinds.Tool, $"Addresses, wallet address and tool descriptions: {string.Join(", ", names)}");
     }
-
-    private static Summary DescribeVote(MatrixVote vote) =>
-        Summary.FromContent(SharedKinds.Vote, $"Vote {(vote.Vote < 0 ? "against" : "for")} {vote.Capability} {vote.Query}");
 
     private static Summary DescribeRating(Rating rating)
     {

@@ -34,8 +34,6 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     // Background synchronization would use up a limited circuit within seconds.
     private static readonly HashSet<string> BulkMethods =
     [
-        RpcMethods.TrajectoriesSync,
-        RpcMethods.MatrixSync,
         RpcMethods.MemorySync,
         RpcMethods.MemoryMissing,
         RpcMethods.MemoryOwn,

@@ -133,12 +133,13 @@ internal sealed class LearnNetwork : IAsyncDisposable
     /// <summary>Returns the ID of the tool with the given name in this network.</summary>
     public string GetToolId(string tool) => _ids[tool];
 
-    /// <summary>Waits until all peers have the same model. Returns the elapsed time, or null on timeout.</summary>
+    /// <summary>Fetches every tool's sums until all peers have the same model. Returns the elapsed time, or null on timeout.</summary>
     public async Task<TimeSpan?> WaitForConvergenceAsync(CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         while (clock.Elapsed < Timeout)
         {
+            _peers.ForEach(peer => peer.FetchSums([.. _ids.Values]));
             var models = await Task.WhenAll(_peers.Select(p => p.GetDigestAsync(cancellationToken)));
             if (models.Distinct().Count() == 1)
             {

@@ -64,6 +64,9 @@ internal sealed class LearnPeer : IAsyncDisposable
             DataDirectory = Directory.CreateTempSubdirectory("hyperspace-learn-").FullName,
             Bootstrap = bootstrap,
             Share = ShareMode.Public,
+
+            // The benchmark performs months of runs in seconds, so the intervals and daily budgets are scaled too.
+            Learning = new LearningOptions { RefreshInterval = TimeSpan.FromSeconds(2), TrafficBudgetFactor = 1e6 },
         };
         return new LearnPeer(options, await StartHostAsync(options, cancellationToken));
     }
@@ -133,6 +136,9 @@ internal sealed class LearnPeer : IAsyncDisposable
     /// <summary>Returns a hash of all outcomes that the peer has learned or received. Two peers with the same outcomes have the same hash.</summary>
     public async Task<string> GetDigestAsync(CancellationToken cancellationToken) =>
         Convert.ToHexString((await AskAsync<ActorKeys.Matrix, MatrixMessages.Digest>(new MatrixMessages.GetDigest(), cancellationToken)).Sha256);
+
+    /// <summary>Starts fetching other peers' sums for some tools, unless they were fetched recently.</summary>
+    public void FetchSums(IReadOnlyList<string> toolIds) => GetActor<ActorKeys.Matrix>().Tell(new MatrixMessages.Fetch(toolIds));
 
     /// <summary>Records a run as an agent would. The run is signed, stored and gossiped, and the matrix counts its step.</summary>
     public Task RecordAsync(LabelledQuery query, string toolId, bool ok, CancellationToken cancellationToken)

@@ -90,9 +90,10 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             {
                 DataDirectory = directory,
 
-                // Disable the per-author rate limit and the strangers' quota, because the benchmark measures ingestion.
+                // Disable the per-author rate limit, the traffic budgets and the strangers' quota, because the benchmark measures ingestion.
                 Learning = new LearningOptions
                 {
+                    TrafficBudgetFactor = 1e6,
                     MaxRecordsPerAuthorPerMinute = int.MaxValue,
                     Experience = new ExperienceLimits { MaxStrangerBytes = long.MaxValue },
                 },

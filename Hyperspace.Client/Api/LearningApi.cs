@@ -161,8 +161,8 @@ public sealed record LearningReflect(
 public sealed record LearningRetract([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
 
 /// <summary>
-/// Subscribes this peer to a task type's public runs and lessons. Every peer can see the subscription, which persists across restarts. Circle records arrive
-/// without a subscription.
+/// Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. It persists across restarts, and pauses while the task
+/// type is unused or exceeds its traffic budget. Circle records arrive without a subscription.
 /// </summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 [Method("learning.follow"), Repeatable]

@@ -42,7 +42,7 @@ public sealed record MatrixRegister(
 public sealed record MatrixUnregister([AllowedValues("skill", "agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
 
 /// <summary>
-/// Votes on a search result. The query goes only to the vote's audience. For a public capability, all peers also receive the number of up and down votes,
+/// Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes,
 /// unless the peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings.
 /// </summary>
 /// <param name="Vote">The vote: 1 if the result was useful, or -1 if it was not.</param>

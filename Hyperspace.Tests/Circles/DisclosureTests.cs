@@ -2,6 +2,8 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
@@ -315,17 +317,18 @@ public sealed partial class DisclosureTests : IAsyncLifetime
 
         // The eavesdropper even guesses the task types. Memory sets are named by vnode.
         var guessed = planter.Inputs.Where(marker => marker.Value.Contains("type", StringComparison.OrdinalIgnoreCase)).Select(marker => marker.Key);
-        string[] sets = ["", "general", .. guessed];
+        foreach (var taskType in guessed.Append("general").Append(Topics.UntypedTaskType))
+        {
+            var query = new IndexQuery([TaskTypeRecords.GetRunsKey(taskType), TaskTypeRecords.GetLessonsKey(taskType)], IndexLimits.MaxReplyBytes);
+            await eavesdropper.Get<IIndex>().GetAsync(query, CancellationToken.None);
+        }
+
         foreach (var target in targets)
         {
             var id = PeerId.Parse(target.Id);
             foreach (var method in methods)
             {
                 await CallAndDiscardAsync(rpc, id, method, []);
-                foreach (var set in method is RpcMethods.TrajectoriesSync ? sets : [])
-                {
-                    await new SyncClient(rpc, network, method).PullAsync(id, new SetReconciliation(set, IdSet.Empty), (_, _) => Task.FromResult(true), default);
-                }
             }
 
             for (var vnode = 0; vnode < 750; vnode++)

@@ -30,7 +30,7 @@ public class HostileRpcTests(TargetPeer target)
     public async Task Malformed_request_returns_an_error_status_or_resets_the_stream(string what, string expected)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
-        var good = Request(RpcMethods.TrajectoriesSync, new SetSyncRequest { Set = TargetPeer.TaskType, Prefixes = { ByteString.Empty } });
+        var good = Request(RpcMethods.TrajectoriesBody, new TrajectoryBodyRequest { Hash = ByteString.CopyFrom(new byte[32]) });
         byte[] bytes = what switch
         {
             "no varint" => [.. Enumerable.Repeat((byte)0xff, 64)],
@@ -63,14 +63,8 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.CapabilitiesChanged, "", "InvalidArgument")]
     [InlineData(RpcMethods.CapabilitiesCard, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.CapabilitiesCard, "", "Payload")]
-    [InlineData(RpcMethods.TrajectoriesSync, "ffffffff", "InvalidArgument")]
-    [InlineData(RpcMethods.TrajectoriesSync, "", "InvalidArgument")]
-    [InlineData(RpcMethods.TrajectoriesSync, "0a052e2e2f2e2e", "InvalidArgument")]
     [InlineData(RpcMethods.TrajectoriesBody, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.TrajectoriesBody, "0a0101", "InvalidArgument")]
-    [InlineData(RpcMethods.MatrixSync, "ffffffff", "InvalidArgument")]
-    [InlineData(RpcMethods.MatrixSync, "1a0212", "InvalidArgument")]
-    [InlineData(RpcMethods.MatrixSync, "", "Payload")]
     [InlineData(RpcMethods.ToolStream, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStream, "", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "ffffffff", "InvalidArgument")]

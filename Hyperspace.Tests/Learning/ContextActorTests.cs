@@ -51,17 +51,7 @@ public class ContextActorTests
         await using var peer = await LearningPeer.StartAsync(1);
         var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
         var (parent, playbook) = (kit.CreateTestProbe(), kit.CreateTestProbe());
-        var trajectories = new TrajectoryServices(
-            peer.Identity,
-            new HybridClock(peer.Time),
-            peer.Time,
-            null!,
-            null!,
-            null!,
-            default,
-            new Random(1),
-            peer.Access
-        );
+        var trajectories = new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, null!, null!, null!, peer.Access);
         using var ranker = new BulletRanker();
         var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, ActorRefs.Nobody, null, ranker);
         var contexts = parent.ChildActorOf(Props.Create(() => new ContextActor(Runs.TaskType, services, ActorRefs.Nobody, playbook.Ref)));

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
@@ -78,10 +79,11 @@ public class LearningAudienceTests
         Assert.False((await peer.Ask<TrajectoryRecorded>(record)).HasOutline);
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("later", null, ["A marker."]) { Audience = Audience.Public });
         Assert.Contains("later", (await peer.Sent<object>()).ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain(TaskTypeRecords.GetRunsKey(Runs.TaskType), peer.Index.Queries.SelectMany(query => query.Keys));
     }
 
     [Fact]
-    public async Task Sync_and_body_requests_never_return_private_or_circle_records()
+    public async Task Index_and_body_requests_never_receive_or_return_private_or_circle_records()
     {
         var network = new LoopbackNetwork();
         await using var peer = await LearningPeer.StartAsync(1, network, share: ShareMode.None);
@@ -97,12 +99,8 @@ public class LearningAudienceTests
 
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, [Secret]));
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
-        var request = new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } };
-        request.Want.AddRange(ids.Union(peer.Circles.Published.Select(record => record.Id)).Select(id => ByteString.CopyFrom(Convert.FromHexString(id))));
-        Assert.Equal(4, request.Want.Count);
-        var reply = SetSyncReply.Parser.ParseFrom((await CallAsync(RpcMethods.TrajectoriesSync, request)).Span);
-        Assert.Equal(1U, Assert.Single(reply.Ranges).Count);
-        Assert.Equal(ids[2], SignedEnvelope.OpenAnyAudience(Assert.Single(reply.Envelopes).Memory, null, out _)!.Id);
+        await Eventually.TrueAsync(() => !peer.Index.Published.IsEmpty);
+        Assert.Equal([ids[2]], peer.Index.Published.Select(record => record.Id).Distinct());
 
         var hashes = peer.Engine.RunSql(ExperienceFile.FileName, "SELECT group_concat(hex(hash) ORDER BY number) FROM bodies", c => (string)c.ExecuteScalar()!);
         var isServed = new List<bool>();
@@ -257,7 +255,7 @@ public class LearningAudienceTests
         using var directories = new TemporaryDirectories();
         var (folder, trusted) = (directories.Next(), Runs.Sealed(2, 0.1, "trusted"));
         var limits = new ExperienceLimits { MaxStrangerBytes = quota };
-        await using var store = new TrajectoryStore(folder, "self", limits, NullLogger.Instance, isStranger: author => author != Stranger);
+        await using var store = new TrajectoryStore(folder, Stranger, limits, NullLogger.Instance, isStranger: author => author != Stranger);
         await store.KeepAsync(trusted);
         var before = GetSize();
         foreach (var batch in Enumerable.Range(0, 1_200).Chunk(100))
@@ -284,7 +282,7 @@ public class LearningAudienceTests
     {
         using var directories = new TemporaryDirectories();
         var folder = directories.Next();
-        await using (var old = new TrajectoryStore(folder, "self", new ExperienceLimits(), NullLogger.Instance))
+        await using (var old = new TrajectoryStore(folder, Stranger, new ExperienceLimits(), NullLogger.Instance))
         {
             await old.KeepAsync(Runs.Sealed(2, 1, Secret));
         }
@@ -294,9 +292,9 @@ public class LearningAudienceTests
             file.Execute("DROP TABLE public_runs; DROP INDEX retractions; PRAGMA user_version = 1");
         }
 
-        await using var store = new TrajectoryStore(folder, "self", new ExperienceLimits(), NullLogger.Instance);
+        await using var store = new TrajectoryStore(folder, Stranger, new ExperienceLimits(), NullLogger.Instance);
         Assert.Equal(Audience.Private, Assert.Single(await store.LoadAsync(Runs.TaskType, TrajectoryLimits.Default)).Audience);
-        Assert.Equal(0, (await store.GetIdsAsync(Runs.TaskType)).Advertised.Count);
+        Assert.Empty(await store.GetOwnPublicAsync(Runs.TaskType, 10));
 
         var lesson = LearningJournal.OpenEnvelope(new EnvelopeKept { Envelope = ByteString.CopyFrom(Runs.Delta(2, Secret, 1, 0).Bytes.Span) });
         var snapshot = PlaybookCuratorState.Empty(Runs.TaskType, "self", new ContrastReflector()).Add(lesson, out _).ToSnapshot();

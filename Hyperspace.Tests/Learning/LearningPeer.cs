@@ -3,10 +3,13 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Transport;
@@ -16,7 +19,9 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Learning.Trajectories;
+using Hyperspace.Tests.Replication;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using PeerRecord = Hyperspace.Libp2p.PeerRecord;
@@ -32,8 +37,9 @@ internal sealed class LearningPeer : IAsyncDisposable
     private readonly Channel<object> _gossipCommands = Channel.CreateUnbounded<object>();
     private readonly ConcurrentDictionary<string, IActorRef> _subscribers = new();
 
-    private LearningPeer(int author, LoopbackNetwork network)
+    private LearningPeer(int author, LoopbackNetwork network, InMemoryIndex? index)
     {
+        Index = index ?? new InMemoryIndex(Time, [.. TaskTypeRecords.Kinds]);
         Identity = new PeerIdentity(Runs.Author(author), new NoWallet(), new IdentityBinding());
         Network = network.Join(Identity.PeerId);
         Directory = new FakePeerDirectory(Identity.PeerId.ToString());
@@ -51,6 +57,11 @@ internal sealed class LearningPeer : IAsyncDisposable
 
     public LoopbackNetwork.Node Network { get; }
 
+    /// <summary>The index. Every peer that shares it acts as an index peer for all records.</summary>
+    public InMemoryIndex Index { get; }
+
+    public SwitchableTrafficBudget Traffic { get; } = new();
+
     public EngineFixture Engine { get; private set; } = null!;
 
     public FakeTimeProvider Time { get; } = new(Runs.Now);
@@ -60,15 +71,17 @@ internal sealed class LearningPeer : IAsyncDisposable
     /// <param name="options">The learning options, or null for the defaults.</param>
     /// <param name="withReputation">Whether to also start the reputation actors.</param>
     /// <param name="share">The sharing mode. The default is public, because most tests observe gossip.</param>
+    /// <param name="index">The index of another peer, or null for a new one.</param>
     public static async Task<LearningPeer> StartAsync(
         int author,
         LoopbackNetwork? network = null,
         LearningOptions? options = null,
         bool withReputation = false,
-        ShareMode share = ShareMode.Public
+        ShareMode share = ShareMode.Public,
+        InMemoryIndex? index = null
     )
     {
-        var peer = new LearningPeer(author, network ?? new LoopbackNetwork());
+        var peer = new LearningPeer(author, network ?? new LoopbackNetwork(), index);
         peer.Engine = await EngineFixture.StartAsync(
             builder =>
             {
@@ -84,6 +97,8 @@ internal sealed class LearningPeer : IAsyncDisposable
                     .AddSingleton<Hyperspace.Actors.Learning.Catalog.LessonCatalog>()
                     .AddSingleton(new HybridClock(peer.Time))
                     .AddSingleton<TimeProvider>(peer.Time)
+                    .AddSingleton<IIndex>(peer.Index)
+                    .AddSingleton<ITrafficBudget>(peer.Traffic)
                     .AddSingleton<IRpc>(peer.Network)
                     .AddSingleton<ISwitch>(peer.Network),
             own => own with { Learning = options ?? own.Learning, Share = share }
@@ -108,6 +123,9 @@ internal sealed class LearningPeer : IAsyncDisposable
 
         throw new InvalidOperationException("The gossip command channel was closed.");
     }
+
+    /// <summary>Returns the number of runs that the peer stores.</summary>
+    public long CountRuns() => Engine.RunSql(ExperienceFile.FileName, "SELECT count(*) FROM runs", command => (long)command.ExecuteScalar()!);
 
     /// <summary>Delivers a gossip message to the topic's subscriber.</summary>
     public void Deliver(string topic, ReadOnlyMemory<byte> data) => _subscribers[topic].Tell(new GossipReceived(topic, "some peer", data.ToArray()));
@@ -138,6 +156,7 @@ internal sealed class LearningPeer : IAsyncDisposable
                 Sender.Tell(new GossipPublished(publish.Topic, [1]));
                 peer._gossipCommands.Writer.TryWrite(publish);
             });
+            Receive<GossipCommands.Unsubscribe>(unsubscribe => peer._gossipCommands.Writer.TryWrite(unsubscribe));
             Receive<GossipCommands.Subscribe>(subscribe =>
             {
                 peer._subscribers[subscribe.Topic] = Sender;

@@ -1,12 +1,10 @@
 using Akka.Actor;
-using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
-using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
 
@@ -71,12 +69,11 @@ public class PassivatedTaskTypeTests
         await PassivateAsync(peer, "a", by: "b");
 
         var theirs = Runs.Sealed(2, 1.0, "yamux", 0, "a");
-        peer.Deliver(Topics.Trajectories("a"), theirs.Bytes);
         peer.Deliver(Topics.Trajectories("a"), Runs.Delta(3, "Use few words.", 4, 0, 0, "a").Bytes);
-        var ids = await Eventually.PollAsync(() => Ids(peer, "a"), seen => seen.Count == 2);
+        peer.Deliver(Topics.Trajectories("a"), theirs.Bytes);
+        await Eventually.TrueAsync(() => peer.CountRuns() == 1);
 
         Assert.False(IsActive(peer, "a"));
-        Assert.Contains(theirs.Id, ids);
         Assert.Equal(
             [theirs.Id],
             (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("a", null, 10))).Trajectories.Select(run => run.TrajectoryId)
@@ -87,33 +84,31 @@ public class PassivatedTaskTypeTests
     }
 
     [Fact]
-    public async Task Neighbor_syncs_all_data_of_a_passivated_task_type()
+    public async Task Lessons_of_strangers_are_read_again_after_passivation()
     {
-        var network = new LoopbackNetwork();
-        await using var old = await LearningPeer.StartAsync(1, network, MinimalBudget);
-        await FollowAsync(old, "a", "b");
-        await old.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
-        await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, ["Few words do."]));
-        await PassivateAsync(old, "a", by: "b");
-
-        await using var newcomer = await LearningPeer.StartAsync(2, network);
-        newcomer.Network.Connect(old.Network);
-        await WaitForFullContextAsync(newcomer);
+        await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
+        peer.Directory.Set(Runs.Author(3).PeerId.ToString(), Contracts.Circles.PeerRelation.Stranger);
+        peer.Index.Publish(Runs.Delta(3, "Use few words.", 4, 0, 0, "a"));
+        for (var round = 0; round < 2; round++)
+        {
+            await Eventually.PollAsync(() => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", null, 0)), context => context.PublicCount == 1);
+            await PassivateAsync(peer, "a", by: "b");
+        }
     }
 
     [Fact]
-    public async Task Neighbor_syncs_all_data_of_a_task_type_not_activated_since_a_restart()
+    public async Task Restarted_author_publishes_its_runs_and_lessons_again_without_a_request()
     {
-        var network = new LoopbackNetwork();
-        await using var old = await LearningPeer.StartAsync(1, network, MinimalBudget);
+        await using var old = await LearningPeer.StartAsync(1, options: MinimalBudget);
         await old.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
         await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, ["Few words do."]));
-        await old.Engine.RestartAsync();
-        Assert.Equal(Topics.Trajectories("a"), (await old.Sent<GossipCommands.Subscribe>()).Topic);
+        await FollowAsync(old, "a");
+        await Eventually.TrueAsync(() => old.Index.Published.DistinctBy(record => record.Id).Count() == 2);
+        old.Index.Published.Clear();
 
-        await using var newcomer = await LearningPeer.StartAsync(2, network);
-        newcomer.Network.Connect(old.Network);
-        await WaitForFullContextAsync(newcomer);
+        await old.Engine.RestartAsync();
+
+        await Eventually.TrueAsync(() => old.Index.Published.DistinctBy(record => record.Id).Count() == 2);
     }
 
     [Fact]
@@ -161,16 +156,6 @@ public class PassivatedTaskTypeTests
         }
     }
 
-    /// <summary>
-    /// Polls until the context is complete. The first context request waits for the sync with neighbors, but on a busy machine it can return before the sync
-    /// finishes.
-    /// </summary>
-    private static Task WaitForFullContextAsync(LearningPeer newcomer) =>
-        Eventually.PollAsync(
-            () => newcomer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", "yamux", 0)),
-            context => context.Exemplars.Count == 1 && context.Bullets.Any(bullet => bullet.Text == "Few words do.")
-        );
-
     private static async Task PassivateAsync(LearningPeer peer, string taskType, string by)
     {
         await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(by, null, 1));
@@ -182,17 +167,6 @@ public class PassivatedTaskTypeTests
     // Reads the actor tree, because ResolveOne reports an unanswered lookup as "not found", and only after using up the whole time of a poll.
     private static ActorRefWithCell? FindChild(LearningPeer peer, string taskType, string name) =>
         ((ActorRefWithCell)peer.Engine.Get<LearningExtensions.TaskTypes>()).GetChild([taskType, name]) as ActorRefWithCell;
-
-    private static async Task<IReadOnlyCollection<string>> Ids(LearningPeer peer, string taskType)
-    {
-        var reply = await peer
-            .Engine.Get<LearningExtensions.TaskTypes>()
-            .Ask<SetSyncReply>(
-                new TaskTypeMessages.HandleSyncRequest(new SetSyncRequest { Set = taskType, Prefixes = { ByteString.Empty } }),
-                EngineFixture.Timeout
-            );
-        return [.. reply.Ranges[0].Ids.Select(id => Convert.ToHexStringLower(id.Span))];
-    }
 
     private static TrajectoryCommands.Record Record(string taskType, double reward, string input, string parameters) =>
         new(

@@ -96,17 +96,7 @@ public class PlaybookCuratorActorTests
         var parent = kit.CreateTestProbe();
         parent.IgnoreMessages(message => message is TrajectoryMessages.SharedEnvelopesChanged);
         var services = new LearningServices(
-            new TrajectoryServices(
-                peer.Identity,
-                new HybridClock(peer.Time),
-                peer.Time,
-                null!,
-                null!,
-                null!,
-                TimeSpan.FromMinutes(1),
-                new Random(1),
-                peer.Access
-            ),
+            new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, null!, null!, null!, peer.Access),
             new LearningOptions(),
             new ContrastReflector(),
             new OutcomeReflector(),

@@ -19,7 +19,7 @@ public class RunBodyTests
     {
         var network = new LoopbackNetwork();
         await using var author = await LearningPeer.StartAsync(1, network);
-        await using var peer = await LearningPeer.StartAsync(2, network);
+        await using var peer = await LearningPeer.StartAsync(2, network, index: author.Index);
         var preview = await author.Ask<TrajectoryPreview>(new TrajectoryCommands.Preview(Large()));
         Assert.True(preview.BodyByHash);
         var id = (await author.Ask<TrajectoryRecorded>(Large())).TrajectoryId;
@@ -48,8 +48,8 @@ public class RunBodyTests
     {
         var network = new LoopbackNetwork();
         await using var author = await LearningPeer.StartAsync(1, network);
-        await using var helper = await LearningPeer.StartAsync(3, network);
-        await using var peer = await LearningPeer.StartAsync(2, network);
+        await using var helper = await LearningPeer.StartAsync(3, network, index: author.Index);
+        await using var peer = await LearningPeer.StartAsync(2, network, index: author.Index);
         var id = (await author.Ask<TrajectoryRecorded>(Large())).TrajectoryId;
         helper.Network.Connect(author.Network);
         await Sync(helper, id);

@@ -1,13 +1,14 @@
 using Akka.Actor;
 using Google.Protobuf;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
 
@@ -189,16 +190,15 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task First_context_of_a_new_peer_includes_data_from_its_neighbors()
+    public async Task First_context_of_a_new_peer_includes_the_records_of_one_index_read()
     {
-        var network = new LoopbackNetwork();
-        await using var old = await LearningPeer.StartAsync(1, network);
+        await using var old = await LearningPeer.StartAsync(1);
         var good = await old.Ask<TrajectoryRecorded>(Record(1.0, "yamux", """{"mode":"any"}"""));
         await old.Ask<TrajectoryRecorded>(Record(0.0, "noise", """{"mode":"all"}"""));
         await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, ["Few words do."]));
+        await Eventually.TrueAsync(() => old.Index.Published.DistinctBy(record => record.Id).Count() == 3);
 
-        await using var newcomer = await LearningPeer.StartAsync(2, network);
-        newcomer.Network.Connect(old.Network);
+        await using var newcomer = await LearningPeer.StartAsync(2, index: old.Index);
         var context = await Context(newcomer);
         Assert.Equal(good.TrajectoryId, Assert.Single(context.Exemplars).TrajectoryId);
         Assert.Contains(context.Bullets, bullet => bullet.Section == "parameters");
@@ -206,78 +206,83 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task Peer_that_follows_a_task_type_syncs_with_a_peer_that_connects_later()
+    public async Task Task_type_in_use_is_read_hourly_in_the_background()
     {
-        var network = new LoopbackNetwork();
-        await using var early = await LearningPeer.StartAsync(1, network);
-        await early.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
-        await using var late = await LearningPeer.StartAsync(2, network);
-        var run = await late.Ask<TrajectoryRecorded>(Record(1.0, "yamux", """{"mode":"any"}"""));
+        await using var peer = await LearningPeer.StartAsync(1);
+        await Context(peer);
+        await Context(peer);
+        Assert.Single(peer.Index.Queries);
 
-        late.Network.Connect(early.Network);
+        peer.Index.Available = new TaskCompletionSource().Task;
+        peer.Time.Advance(TimeSpan.FromHours(1));
+        await Eventually.PollAsync(() => Context(peer), _ => peer.Index.Queries.Count == 2);
+    }
+
+    [Fact]
+    public async Task Follower_that_stores_a_run_as_an_index_peer_uses_it_until_it_is_retracted()
+    {
+        await using var early = await LearningPeer.StartAsync(1);
+        await Context(early);
+        await using var late = await LearningPeer.StartAsync(2, index: early.Index);
+        var run = await late.Ask<TrajectoryRecorded>(Record(1.0, "yamux", """{"mode":"any"}"""));
         var context = await WaitForContextAsync(early, c => c.Exemplars.Count == 1);
         Assert.Equal(run.TrajectoryId, context.Exemplars[0].TrajectoryId);
+
+        await late.Ask<Retracted>(new TrajectoryCommands.Retract(Runs.TaskType, run.TrajectoryId));
+        await WaitForContextAsync(early, c => c.Exemplars.Count == 0);
     }
 
     [Fact]
-    public async Task Sync_serves_only_followed_task_types_and_rejects_malformed_requests()
+    public async Task Unused_task_type_leaves_its_topic_and_joins_again_at_the_next_use()
     {
-        var network = new LoopbackNetwork();
-        await using var peer = await LearningPeer.StartAsync(1, network);
-        var caller = network.Join(Runs.Author(5).PeerId);
-        caller.Connect(peer.Network);
-        var ids = new List<string>();
-        for (var i = 0; i < 3; i++)
-        {
-            ids.Add((await peer.Ask<TrajectoryRecorded>(Record(i / 2.0, $"goal {i}", "{}"))).TrajectoryId);
-        }
+        await using var peer = await LearningPeer.StartAsync(1);
+        await Context(peer);
+        await peer.Sent<GossipCommands.Subscribe>();
 
-        async Task<SetSyncReply> Sync(byte[] request) =>
-            SetSyncReply.Parser.ParseFrom(
-                (await caller.CallUnaryAsync(peer.Identity.PeerId, RpcMethods.TrajectoriesSync, request, EngineFixture.Timeout)).Span
-            );
-        await Sync(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } }.ToByteArray());
-        ids.Add((await peer.Ask<TrajectoryRecorded>(Record(1, "recorded after a comparison", "{}"))).TrajectoryId);
-        var all = Assert.Single((await Sync(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } }.ToByteArray())).Ranges);
-        Assert.Equal(ids.Order(StringComparer.Ordinal), all.Ids.Select(id => Convert.ToHexStringLower(id.Span)));
-        var wanted = await Sync(new SetSyncRequest { Set = Runs.TaskType, Want = { all.Ids[0], ByteString.CopyFrom(new byte[32]), all.Ids[1] } }.ToByteArray());
-        Assert.Equal((3U, 2), (wanted.LookedFor, wanted.Envelopes.Count));
-        Assert.All(wanted.Envelopes, bytes => Assert.True(TrajectoryTopicValidator.Validate(Topic, bytes.Memory, Runs.Now, out _)));
-        Assert.Equal(0U, Assert.Single((await Sync(new SetSyncRequest { Set = "unknown", Prefixes = { ByteString.Empty } }.ToByteArray())).Ranges).Count);
+        peer.Time.Advance(RunExchangeLimits.TopicIdleTimeout);
+        peer.Engine.Get<ActorKeys.Learning>().Tell(new FollowMessages.StartAll());
+        Assert.Equal(Topic, (await peer.Sent<GossipCommands.Unsubscribe>()).Topic);
 
-        foreach (
-            var bad in (byte[][])
-                [
-                    new SetSyncRequest { Set = "../x", Prefixes = { ByteString.Empty } }.ToByteArray(),
-                    new SetSyncRequest { Set = "x" }.ToByteArray(),
-                    [0xff, 0xff],
-                ]
-        )
-        {
-            Assert.Equal(RpcStatus.InvalidArgument, (await Assert.ThrowsAsync<RpcException>(() => Sync(bad))).Status);
-        }
+        await Context(peer);
+        Assert.Equal(Topic, (await peer.Sent<GossipCommands.Subscribe>()).Topic);
+        Assert.Equal(2, peer.Index.Queries.Count);
     }
 
     [Fact]
-    public async Task Runs_above_an_authors_rate_limit_are_dropped_from_gossip_and_fetched_by_sync()
+    public async Task Task_type_leaves_its_topic_when_the_budget_is_spent_and_joins_again_after_it_refills()
     {
-        var network = new LoopbackNetwork();
-        await using var author = await LearningPeer.StartAsync(2, network);
-        await using var peer = await LearningPeer.StartAsync(1, network);
+        await using var peer = await LearningPeer.StartAsync(1);
+        await Context(peer);
+        await peer.Sent<GossipCommands.Subscribe>();
+        var large = Runs.SealedBy(Runs.Author(3), 1.0, "large", new string('x', 15_000));
+        for (var bytes = 0; bytes < RunExchangeLimits.TopicBytesPerDay; bytes += large.Bytes.Length)
+        {
+            peer.Deliver(Topic, large.Bytes);
+        }
+
+        await peer.Sent<GossipCommands.Unsubscribe>();
+        await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux", "{}"));
+        Assert.IsType<GossipCommands.Publish>(await peer.Sent<object>());
+
+        peer.Time.Advance(TimeSpan.FromDays(1));
+        await Context(peer);
+        await peer.Sent<GossipCommands.Subscribe>();
+    }
+
+    [Fact]
+    public async Task Runs_above_an_authors_rate_limit_are_dropped_from_gossip()
+    {
+        await using var peer = await LearningPeer.StartAsync(1);
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
         await peer.Sent<GossipCommands.Subscribe>();
         for (var i = 0; i < 200; i++)
         {
-            await author.Ask<TrajectoryRecorded>(Record(0.5, $"goal {i}", "{}"));
-            peer.Deliver(Topic, (await author.Sent<GossipCommands.Publish>()).Data);
+            peer.Deliver(Topic, Runs.Sealed(2, 0.5, $"goal {i}", i).Bytes);
         }
 
         peer.Deliver(Topic, Runs.Sealed(3, 1.0, "the last one").Bytes);
         await WaitForContextAsync(peer, c => c.Exemplars.Count == 1);
-        Assert.Equal(121, await Count(peer));
-
-        peer.Network.Connect(author.Network);
-        await Eventually.PollAsync(() => Count(peer), count => count == 201);
+        Assert.Equal(121, peer.CountRuns());
     }
 
     [Fact]
@@ -294,31 +299,6 @@ public class TaskTypeActorTests
 
         Assert.Equal([(1U, 0U), (2U, 1U), (1U, 1U), (3U, 1U)], tries);
     }
-
-    [ThoroughFact]
-    public async Task Late_joiner_syncs_all_runs_that_a_neighbor_stores()
-    {
-        var network = new LoopbackNetwork();
-        await using var old = await LearningPeer.StartAsync(1, network);
-        await Task.WhenAll(Enumerable.Range(0, 1_500).Select(i => old.Ask<TrajectoryRecorded>(Record(i % 10 / 10.0, $"goal {i}", "{}"))));
-        await using var newcomer = await LearningPeer.StartAsync(2, network);
-        newcomer.Network.Connect(old.Network);
-        await Context(newcomer);
-        await Eventually.PollAsync(() => Count(newcomer), count => count == 1_500);
-    }
-
-    private static async Task<int> Count(LearningPeer peer) =>
-        (int)
-            (
-                await peer
-                    .Engine.Get<LearningExtensions.TaskTypes>()
-                    .Ask<SetSyncReply>(
-                        new TaskTypeMessages.HandleSyncRequest(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } }),
-                        EngineFixture.Timeout
-                    )
-            )
-                .Ranges[0]
-                .Count;
 
     private static IEnumerable<(string Name, byte[] Bytes)> BadMessages()
     {

@@ -43,8 +43,6 @@ public class TrustedRunsTests
                 null!,
                 store,
                 null!,
-                TimeSpan.FromMinutes(1),
-                new Random(1),
                 peer.Access with
                 {
                     Directory = directory,

@@ -16,7 +16,6 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     private static readonly string[] Databases = ["learning.db", "matrix.db", "journal.db"];
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-killed-");
     private readonly int _port = PaidPair.FreePort();
-    private readonly LearningObserver _observer = new();
     private ChildPeer _neighbour = null!;
     private ChildPeer _victim = null!;
 
@@ -47,7 +46,6 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     {
         await _victim.DisposeAsync();
         await _neighbour.DisposeAsync();
-        await _observer.DisposeAsync();
         _directory.Delete(recursive: true);
     }
 
@@ -67,7 +65,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             var before = storm.Runs.Count(run => run.IsAcknowledged);
             await Task.WhenAny(storming, Eventually.TrueAsync(() => storm.Runs.Count(run => run.IsAcknowledged) >= before + 5));
             await Task.Delay(TimeSpan.FromMilliseconds(random.Next(50, 700)));
-            var received = Merge(held, (await _observer.PullAsync(_victim, LearningStorm.TaskType)).Bullets);
+            var received = Merge(held, ReadCounters().Bullets);
             await stopped.CancelAsync();
             _victim.Kill();
             Assert.Equal(137, await _victim.WaitForExitAsync(CancellationToken.None));
@@ -78,7 +76,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
 
             await StartAsync();
             await CheckAsync(storm);
-            held = (await _observer.PullAsync(_victim, LearningStorm.TaskType)).Bullets;
+            held = ReadCounters().Bullets;
             Assert.Equal(held, Merge(held, received));
             output.WriteLine(
                 $"round {round}: {storm.Operations.Count(operation => operation.IsAcknowledged)} acknowledged "
@@ -102,6 +100,9 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             new ChildPeerOptions("victim", Data, Bootstrap: _neighbour.Listen, Listen: $"/ip4/127.0.0.1/tcp/{_port}", Arguments: ["--share", "public"]),
             CancellationToken.None
         );
+
+    private (Dictionary<string, BulletEvidence> Bullets, Dictionary<string, ulong> Exemplars) ReadCounters() =>
+        LearnerFiles.Counters(Data, _victim.PeerId, LearningStorm.TaskType);
 
     /// <summary>Checks the files that the killed peer left on disk.</summary>
     private void CheckFiles(LearningStorm storm, int round)
@@ -144,10 +145,10 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         }
 
         // Credits and outcomes of the latest runs may be delayed, but must not be lost.
-        await Eventually.PollAsync(() => FindMissingAsync(storm), missing => missing is null);
+        await Eventually.PollAsync(() => Task.FromResult(FindMissing(storm)), missing => missing is null);
     }
 
-    private async Task<string?> FindMissingAsync(LearningStorm storm)
+    private string? FindMissing(LearningStorm storm)
     {
         var own = LearnerFiles.Sums(Data, _victim.PeerId);
         AssertRecount(storm, own);
@@ -156,7 +157,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             return $"The matrix has no outcome for run {unseen.Id}.";
         }
 
-        var reported = await _observer.PullAsync(_victim, LearningStorm.TaskType);
+        var reported = ReadCounters();
         foreach (var (id, evidence) in reported.Bullets)
         {
             var credits = storm.Runs.Where(run => run.Bullets.Contains(id)).ToList();

@@ -13,7 +13,6 @@ public sealed class KilledReflectorTests : IAsyncLifetime
     private const string Sentence = "Use few words.";
     private const int Runs = ReflectorActor.MaxQueueLength + 6;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-reflector-");
-    private readonly LearningObserver _observer = new();
     private readonly SemaphoreSlim _turns = new(0);
     private StubModel _model = null!;
     private ChildPeer _peer = null!;
@@ -30,7 +29,6 @@ public sealed class KilledReflectorTests : IAsyncLifetime
     {
         await _peer.DisposeAsync();
         await _model.DisposeAsync();
-        await _observer.DisposeAsync();
         _turns.Dispose();
         _directory.Delete(recursive: true);
     }
@@ -124,6 +122,10 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         Assert.Equal(evidence, await Eventually.PollAsync(CountedAsync, counted => counted.Total >= evidence.Total));
     }
 
-    private async Task<BulletEvidence> CountedAsync() =>
-        (await _observer.PullAsync(_peer, TaskType)).Bullets.GetValueOrDefault(PlaybookRules.ComputeBulletId(TaskType, PlaybookSections.Insights, Sentence));
+    private Task<BulletEvidence> CountedAsync() =>
+        Task.FromResult(
+            LearnerFiles
+                .Counters(Path.Combine(_directory.FullName, "peer"), _peer.PeerId, TaskType)
+                .Bullets.GetValueOrDefault(PlaybookRules.ComputeBulletId(TaskType, PlaybookSections.Insights, Sentence))
+        );
 }

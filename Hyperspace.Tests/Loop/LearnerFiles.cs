@@ -1,6 +1,11 @@
+using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Data.Sqlite;
 
@@ -39,6 +44,40 @@ internal static class LearnerFiles
                 (Capability: (string)row[0], Sums: OutcomeSums.FromWire(MatrixSums.Parser.ParseFrom((byte[])row[1]))!)
             )
             .ToDictionary(row => row.Capability, row => row.Sums, StringComparer.Ordinal);
+
+    /// <summary>Returns the highest bullet and exemplar counters that the peer has signed for the public, from its journal and snapshots.</summary>
+    public static (Dictionary<string, BulletEvidence> Bullets, Dictionary<string, ulong> Exemplars) Counters(string directory, string author, string taskType)
+    {
+        var (bullets, exemplars) = (new Dictionary<string, BulletEvidence>(StringComparer.Ordinal), new Dictionary<string, ulong>(StringComparer.Ordinal));
+        var ids = $"persistence_id IN ('learning-{taskType}-playbook', 'learning-{taskType}-contexts')";
+        var sql = $"SELECT manifest, message FROM journal WHERE {ids} UNION ALL SELECT manifest, snapshot FROM snapshot WHERE {ids}";
+        var stored = Read(directory, "journal.db", sql, row => (string)row[0] switch
+            {
+                "envelope-kept:1" => [LearningJournal.OpenEnvelope(EnvelopeKept.Parser.ParseFrom((byte[])row[1]))],
+                "task-type:1" => LearningJournal.OpenEnvelopes([], TaskTypeSnapshot.Parser.ParseFrom((byte[])row[1]).SharedEnvelopes),
+                "contexts:1" => LearningJournal.OpenEnvelopes([], ContextSnapshot.Parser.ParseFrom((byte[])row[1]).SharedEnvelopes),
+                _ => [],
+            });
+        foreach (var envelope in stored.SelectMany(envelopes => envelopes).Where(e => e.Audience.IsPublic && e.Author.ToString() == author))
+        {
+            if (envelope.Type == EnvelopeTypes.PlaybookDelta)
+            {
+                foreach (var record in PlaybookRecords.Read(envelope, taskType, out _)!.Insights)
+                {
+                    bullets[record.BulletId] = bullets.GetValueOrDefault(record.BulletId).Max(record.Evidence);
+                }
+            }
+            else
+            {
+                foreach (var record in ExemplarCreditRecord.Read(envelope, taskType, out _)!)
+                {
+                    exemplars[record.TrajectoryId] = Math.Max(exemplars.GetValueOrDefault(record.TrajectoryId), record.Retrieved);
+                }
+            }
+        }
+
+        return (bullets, exemplars);
+    }
 
     private static List<T> Read<T>(string directory, string file, string sql, Func<SqliteDataReader, T> read)
     {

@@ -20,6 +20,7 @@ public class AuthorComparisonActorTests : LongTimeoutTestKit
         registry.Register<ActorKeys.Reputation>(reputation);
         var services = new MatrixServices(null!, null!, null!, TimeProvider.System, null!, null!, new Random(1), null, null)
         {
+            Traffic = null!,
             Directory = null!,
             CircleRecords = null!,
         };

@@ -1,9 +1,6 @@
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
-using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Matrix;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Tests.Reputation;
 
 namespace Hyperspace.Tests.Matrix;
 
@@ -41,40 +38,9 @@ public sealed class FusionValidationTests
         Assert.Equal(forth.Fusion.Credits.AsEnumerable(), back.Fusion.Credits);
     }
 
-    [Fact]
-    public void Only_usable_votes_consume_the_validation_quota()
+    private static MatrixState CreateState()
     {
-        using var state = CreateState(new FixedTrust(a => a == "friend" ? 1 : 0));
-        var asked = 0;
-        state.ApplyVote("stranger", Vote("p/sky", 1), Ask);
-        state.ApplyVote("friend", Vote("p/sky", 3), Ask);
-        state.ApplyVote("friend", Vote("p/unknown", 1), Ask);
-        state.ApplyVote("friend", Vote("friend/own", 1), Ask);
-        Assert.Equal((0, 0), (asked, state.Fusion.Trials));
-        Assert.Equal(VoteResult.Applied, state.ApplyVote("friend", Vote("p/sky", 1), Ask));
-        Assert.Equal((1, 1), (asked, state.Fusion.Trials));
-        Assert.Equal(VoteResult.Applied, state.ApplyVote("friend", Vote("p/sky", 2), () => false));
-        Assert.Equal(1, state.Fusion.Trials);
-
-        bool Ask()
-        {
-            asked++;
-            return true;
-        }
-    }
-
-    private static MatrixVote Vote(string capability, ulong ordinal) =>
-        new()
-        {
-            Capability = capability,
-            Query = Query,
-            Vote = 1,
-            Ordinal = ordinal,
-        };
-
-    private static MatrixState CreateState(ITrust? trust = null)
-    {
-        var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust);
+        var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
         Put("p/papers", "Finds papers about rain and physics.");
         Put("p/sky", "Knows the sky over every city.");
         Put("friend/own", "Will it rain?");

@@ -1,26 +1,26 @@
-using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
-using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>Tests that outcomes learned by one peer reach all peers, including late joiners, and survive a restart.</summary>
+/// <summary>Tests that one peer's outcomes reach the peers that search for the capability, and survive a restart.</summary>
 public class MatrixActorTests
 {
     private const string Query = "will it rain tomorrow in Lisbon?";
+    private const string BothQuery = "research papers about rain and the sky";
     private static readonly string Provider = KeyPair.FromSeed([.. Enumerable.Repeat((byte)77, 32)]).PeerId.ToString();
     private static readonly OutcomeSharing Public = new(Audience.Public, PublishesCounts: true);
     private static readonly Capability Paper = Tool("papers", "Finds research papers about rain, physics and more.");
     private static readonly Capability Sky = Tool("sky", "Knows the sky over every city.");
 
     [Fact]
-    public async Task Vote_changes_the_ranking_locally_and_on_other_peers_through_gossip()
+    public async Task Vote_changes_the_ranking_locally_and_on_a_peer_that_stores_the_sums()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
@@ -57,45 +57,55 @@ public class MatrixActorTests
         Assert.Equal(3UL, (await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1))).Outcomes);
     }
 
-    [ThoroughFact]
-    public async Task Runs_are_published_as_a_delta_and_a_late_joiner_syncs_the_full_model()
+    [Fact]
+    public async Task Search_does_not_wait_for_the_sums_of_its_candidates_and_fetches_them_once()
     {
         var mesh = new MatrixMesh();
+        PublishSums(mesh, Sky.Id, good: true);
+        PublishSums(mesh, Paper.Id, good: false);
         await using var alice = await mesh.JoinAsync(1);
-        await using var bob = await mesh.JoinAsync(2);
-        Offer(alice, bob);
-        for (var i = 0; i < 4; i++)
-        {
-            alice.Tell(new MatrixCommands.Observe($"run {i}", Query, [new CapabilityOutcome(Sky.Id, true)]) { Sharing = Public });
-        }
+        Offer(alice);
+        var available = new TaskCompletionSource();
+        mesh.Index.Available = available.Task;
 
-        await EventuallyFirst(bob, Query, Sky.Id);
+        Assert.Equal(Paper.Id, (await alice.SearchAsync(BothQuery))[0].Capability.Id);
+        available.SetResult();
 
-        // Carol receives no gossip and can only sync the envelopes that Alice signed.
-        await using var carol = await mesh.JoinAsync(3, receivesGossip: false, isConnected: true);
-        Offer(carol);
-        await EventuallyFirst(carol, Query, Sky.Id);
-        await carol.Engine.RestartAsync();
-        await EventuallyFirst(carol, Query, Sky.Id);
+        await EventuallyFirst(alice, BothQuery, Sky.Id);
+        Assert.Equal(new[] { Paper.Id, Sky.Id }.Select(MatrixRecords.GetKey).Order(), Assert.Single(mesh.Index.Queries).Keys.Order());
+        mesh.Index.Available = new TaskCompletionSource().Task;
+        await alice.Engine.RestartAsync();
+        Assert.Equal(Sky.Id, (await alice.SearchAsync(BothQuery))[0].Capability.Id);
     }
 
     [Fact]
-    public async Task Query_is_redacted_before_a_vote_is_published()
+    public async Task Sums_are_not_fetched_for_circle_capabilities_or_beyond_the_traffic_budget()
+    {
+        var mesh = new MatrixMesh();
+        await using var alice = await mesh.JoinAsync(1);
+        alice.Tell(new MatrixMessages.Offered(Provider, [Paper, Sky with { Audience = Audience.ForCircle(new string('a', 32)) }], DateTimeOffset.MaxValue));
+        foreach (var isExhausted in new[] { true, false })
+        {
+            alice.Traffic.IsExhausted = isExhausted;
+            alice.Tell(new MatrixMessages.Fetch([Paper.Id, Sky.Id]));
+            await alice.Ask<MatrixMessages.Digest>(new MatrixMessages.GetDigest());
+            Assert.Equal(isExhausted ? [] : [MatrixRecords.GetKey(Paper.Id)], mesh.Index.Queries.SelectMany(query => query.Keys));
+        }
+    }
+
+    [Fact]
+    public async Task Query_is_redacted_before_its_terms_are_published()
     {
         const string Secret = "jane.doe@example.com";
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
         Offer(alice);
         await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, $"send the weather to {Secret}", 1));
-        var published = await Eventually.PollAsync(
-            () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
-            votes => votes.Count > 0
-        );
-        var vote = MatrixGossip.ReadVotes(SignedEnvelope.Open(published.Single().Data, DateTimeOffset.UtcNow, out _)!)!.Votes.Single();
-        Assert.Equal("send the weather to [redacted:email]", vote.Query);
+        var published = await WaitForSumsAsync(mesh);
+        Assert.Equal(MatrixTerms.FromText("send the weather to [redacted:email]"), published.Sums.Terms.ToArray());
 
         // A query that exceeds the limit after redaction is rejected instead of truncated.
-        var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixGossip.MaxQueryLength / 7));
+        var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixRecords.MaxQueryLength / 7));
         Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(PublicVote(Sky.Id, many, 1))).Code);
     }
 
@@ -131,13 +141,9 @@ public class MatrixActorTests
             Assert.Equal(favourite, (await alice.SearchAsync(Query)).First(hit => hit.Capability.PeerId == alice.Id).Capability.Id);
         }
 
-        // Votes are published in order. If this vote is the first to be published, none of the votes on local capabilities was.
+        // Sums are published in order. If these are the first, none of the votes on local capabilities was published.
         await alice.Ask<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1));
-        var published = await Eventually.PollAsync(
-            () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
-            votes => votes.Count > 0
-        );
-        Assert.Equal(Sky.Id, MatrixGossip.ReadVotes(SignedEnvelope.Open(published.Single().Data, DateTimeOffset.UtcNow, out _)!)!.Votes.Single().Capability);
+        Assert.Equal(Sky.Id, (await WaitForSumsAsync(mesh)).Capability);
     }
 
     [Fact]
@@ -163,23 +169,17 @@ public class MatrixActorTests
         Assert.Equal([Paper.Id], (await alice.SearchAsync("sky rain papers city")).Select(h => h.Capability.Id));
     }
 
-    [Fact]
-    public async Task Delta_from_before_audiences_is_not_merged()
+    private static async Task<(string Capability, OutcomeSums Sums)> WaitForSumsAsync(MatrixMesh mesh)
     {
-        var mesh = new MatrixMesh();
-        await using var alice = await mesh.JoinAsync(1);
+        await Eventually.TrueAsync(() => !mesh.Index.Published.IsEmpty);
+        return MatrixRecords.ReadPublic(mesh.Index.Published.First())!.Value;
+    }
 
-        // The actor subscribes when it starts, and the subscription is asynchronous.
-        await Eventually.TrueAsync(() => alice.IsSubscribed(Topics.MatrixModel));
-        var empty = (await alice.Ask<MatrixMessages.Digest>(new MatrixMessages.GetDigest())).Sha256;
-        foreach (var respectsAudiences in new[] { false, true })
-        {
-            var delta = new MatrixDelta { Sums = { OutcomeSums.Empty.With([7], good: true).ToWire(Sky.Id) }, RespectsAudiences = respectsAudiences };
-            var envelope = SignedEnvelope.Seal(alice.Identity.Keys, EnvelopeTypes.MatrixDelta, delta.ToByteArray(), new HybridTime(1, 0));
-            alice.OnGossip(Topics.MatrixModel, envelope.Bytes.ToArray());
-            var digest = await alice.Ask<MatrixMessages.Digest>(new MatrixMessages.GetDigest());
-            Assert.Equal(respectsAudiences, !empty.SequenceEqual(digest.Sha256));
-        }
+    private static void PublishSums(MatrixMesh mesh, string capability, bool good)
+    {
+        var sums = Enumerable.Range(0, 4).Aggregate(OutcomeSums.Empty, (sum, _) => sum.With(MatrixTerms.FromText(BothQuery), good));
+        var author = new PeerIdentity(KeyPair.FromSeed(new byte[32]), null!, new Contracts.Wire.IdentityBinding());
+        mesh.Index.Publish(MatrixRecords.SealPublicDelta(author, sums.ToWire(capability), new HybridClock(TimeProvider.System).Next()));
     }
 
     private static MatrixCommands.Feedback PublicVote(string id, string query, int vote) => new(id, query, vote) { Sharing = Public };

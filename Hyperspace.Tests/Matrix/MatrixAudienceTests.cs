@@ -107,7 +107,7 @@ public sealed class MatrixAudienceTests
         var state = new MatrixState(store, Self, trust: null);
         state.Learn(id, "rain", good: true, [], new OutcomeSharing(Parse(asked), counts));
         Assert.Equal([OutcomeSource.Create(Self, Parse(words))], state.Model.Authors.Where(author => !state.Model.Find(author, id).Terms.IsEmpty));
-        Assert.Equal(hasPublicSums, state.Unpublished.Contains(id));
+        Assert.Equal(hasPublicSums, state.GetCapabilitiesToRepublish().Contains(id));
     }
 
     [Theory]
@@ -118,20 +118,17 @@ public sealed class MatrixAudienceTests
         Assert.Equal(new OutcomeSharing(Parse(words), counts), MatrixMethods.GetSharing(new Client.Api.MatrixFeedback(1), new FakePeerDirectory(), share));
 
     [Fact]
-    public void Old_store_retains_its_sums_but_neither_serves_nor_republishes_their_words()
+    public void Old_store_retains_its_sums_but_does_not_republish_their_words()
     {
         using var store = MatrixStore.Open(null, out _);
         var sums = OutcomeSums.Empty.With(MatrixTerms.FromText("rain"), good: true);
-        foreach (var (author, key) in new[] { (Self, 1UL), ("colleague", 2UL) })
+        foreach (var author in new[] { Self, "colleague" })
         {
             store.PutSums(author, "p/sky", sums);
-            store.PutProof(author, "p/sky", 1, key);
-            store.PutEnvelope(key, author, new byte[] { 1 });
         }
 
         var state = new MatrixState(store, Self, trust: null);
-        Assert.Empty(state.GetEnvelopes([1, 2], int.MaxValue));
-        Assert.Empty(state.Unpublished);
+        Assert.Empty(state.GetCapabilitiesToRepublish());
         Assert.Equal((0, 0), (state.Model.Find(OutcomeSource.Private, "p/sky").CompareTo(sums), state.Model.Find("colleague", "p/sky").CompareTo(sums)));
     }
 

@@ -20,7 +20,7 @@ public sealed class MatrixEvictionTests
         Assert.Equal(2UL, state.Learn("dora/weather", "rain", good: true, []));
         Assert.Equal(1UL, state.Learn(Self + "/tool", "rain", good: true, []));
         Assert.Equal(MatrixModel.MaxAuthors + 1, state.Model.Authors.Count);
-        Assert.Equal(SumsResult.Refused, state.Model.Merge("another", "dora/weather", One));
+        Assert.False(state.Model.Merge("another", "dora/weather", One));
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class MatrixEvictionTests
             var model = new MatrixModel(Self);
             Fill(model, Enumerable.Range(0, MatrixModel.MaxAuthors));
             model.Record(Self, "dora/weather", [7], good: true);
-            var eviction = new MatrixEviction(model, new MatrixProofs(), trust);
+            var eviction = new MatrixEviction(model, trust);
             foreach (var (author, outcomes) in arrivals)
             {
                 if (eviction.TryAdmit(author, outcomes))
@@ -63,17 +63,8 @@ public sealed class MatrixEvictionTests
     {
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(a => a == "mallory" ? 0 : 1));
         Fill(state.Model, Enumerable.Range(0, MatrixModel.MaxAuthors));
-        var vote = new Contracts.Wire.MatrixVote
-        {
-            Capability = "dora/weather",
-            Ordinal = 1,
-            Query = "rain",
-            Vote = 1,
-        };
-        Assert.Equal(VoteResult.Refused, state.ApplyVote("mallory", vote, mayValidate: () => false));
-        Assert.Equal(VoteResult.OutOfOrder, state.ApplyVote("zoe", new(vote) { Ordinal = 2 }, mayValidate: () => false));
-        Assert.Equal(0UL, state.Model.GetOutcomeCount("zoe"));
-        Assert.Equal(VoteResult.Applied, state.ApplyVote("zoe", vote, mayValidate: () => false));
+        Assert.False(state.Merge("mallory", "dora/weather", One));
+        Assert.True(state.Merge("zoe", "dora/weather", One));
         Assert.Equal(MatrixModel.MaxAuthors, state.Model.Authors.Count);
     }
 
@@ -82,32 +73,13 @@ public sealed class MatrixEvictionTests
     {
         const int MaxSize = 40_000;
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(_ => 0), MaxSize);
-        var honest = new Contracts.Wire.MatrixVote
-        {
-            Capability = "dora/weather",
-            Ordinal = 1,
-            Query = "rain",
-            Vote = 1,
-        };
-        Assert.Equal(VoteResult.Applied, state.ApplyVote("honest", honest, mayValidate: () => false));
-        for (var capability = 0; capability < 20; capability++)
+        Assert.True(state.Merge("honest", "dora/weather", One));
+        var large = OutcomeSums.Empty.With([.. Enumerable.Range(0, OutcomeSums.MaxTerms).Select(term => (uint)term)], good: true);
+        for (var capability = 0; capability < 30; capability++)
         {
             foreach (var author in new[] { "mallory1", "mallory2" })
             {
-                for (ulong ordinal = 1; ordinal <= 40; ordinal++)
-                {
-                    var query = string.Join(' ', Enumerable.Range(0, 50).Select(w => $"word{w}x{ordinal}"));
-                    state.ApplyVote(
-                        author,
-                        new(honest)
-                        {
-                            Capability = $"dora/{capability:D2}",
-                            Ordinal = ordinal,
-                            Query = query,
-                        },
-                        mayValidate: () => false
-                    );
-                }
+                state.Merge(author, $"dora/{capability:D2}", large);
             }
 
             Assert.InRange(state.Model.Size, 1, MaxSize);
@@ -116,32 +88,6 @@ public sealed class MatrixEvictionTests
         Assert.Equal(1UL, state.Model.GetOutcomeCount("honest"));
         Assert.All(new[] { "mallory1", "mallory2" }, a => Assert.InRange(state.Model.GetSize(a), MaxSize / 4, MaxSize));
         Assert.Contains("dora/00", state.Model.GetSums("mallory1").Keys);
-    }
-
-    [Fact]
-    public void Stored_envelopes_count_toward_the_capacity()
-    {
-        var (model, proofs) = (new MatrixModel(Self), new MatrixProofs());
-        model.Changed += change =>
-        {
-            if (change.After.Outcomes == 0)
-            {
-                proofs.Remove(change.Author, change.Capability);
-            }
-        };
-        var eviction = new MatrixEviction(model, proofs, trust: null, maxSize: 10_000);
-        for (var i = 0; i < 100; i++)
-        {
-            model.Merge("mallory", $"dora/{i:D2}", One);
-            proofs.Put("mallory", $"dora/{i:D2}", 1, ((ulong)i + 1, 64 * 1024), same: false, out _);
-            eviction.Shrink();
-            Assert.InRange(eviction.Size, 1, 10_000);
-        }
-
-        Assert.Equal(proofs.GetKeys("mallory").Count, model.GetSums("mallory").Count);
-        Assert.InRange(proofs.Bytes, 4 * 64 * 1024, 10_000 * MatrixEviction.EnvelopeUnit);
-        model.RemoveAuthor("mallory");
-        Assert.Equal((0L, 0L, 0UL), (proofs.Bytes, model.Size, proofs.GetDigest("mallory")));
     }
 
     [Fact]
@@ -169,24 +115,6 @@ public sealed class MatrixEvictionTests
         weight = 0;
         model.Merge("mallory", "dora/weather", One);
         Assert.Empty(ranker.Rank([7]));
-    }
-
-    [Fact]
-    public void Key_sampling_is_fair_across_authors_and_varies_between_calls()
-    {
-        var many = Enumerable.Range(1, 100_000).Select(k => (ulong)k).ToList();
-        List<IReadOnlyCollection<ulong>> authors = [many, [200_001, 200_002], many.ConvertAll(k => k + 300_000), [200_003]];
-        var random = new Random(1);
-        var (first, second) = (SyncKeyAllocator.Allocate(authors, 1003, random).ToList(), SyncKeyAllocator.Allocate(authors, 1003, random).ToList());
-        Assert.All(new[] { first, second }, keys =>
-        {
-            Assert.Equal(1003, keys.Distinct().Count());
-            Assert.Superset(new HashSet<ulong> { 200_001, 200_002, 200_003 }, keys.ToHashSet());
-            Assert.Equal(500, keys.Count(k => k <= 100_000));
-        });
-        Assert.NotEqual(first, second);
-        Assert.Equal(3, SyncKeyAllocator.Allocate([authors[1], authors[3]], 1003, random).Count());
-        Assert.Empty(SyncKeyAllocator.Allocate([], 1003, random));
     }
 
     [Fact]

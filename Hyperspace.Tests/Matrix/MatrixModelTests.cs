@@ -14,8 +14,8 @@ public class MatrixModelTests
     private static readonly string[] Capabilities = ["dora/search", "dora/weather", "emil/skill/cook"];
     private static readonly string[] Queries = ["find papers on physics", "will it rain in Paris", "cook a soup of onions", "papers about rain"];
 
-    /// <summary>One outcome from an author, which can be delivered either as an ordered vote or as a delta of cumulative sums.</summary>
-    private sealed record Statement(string Author, string Capability, ulong Ordinal, uint[] Terms, bool Good, OutcomeSums Sums);
+    /// <summary>An author's cumulative sums after one outcome.</summary>
+    private sealed record Statement(string Author, string Capability, OutcomeSums Sums);
 
     private static List<Statement> CreateStatements(IEnumerable<(int Author, int Capability, int Query, bool Good)> outcomes)
     {
@@ -24,8 +24,8 @@ public class MatrixModelTests
         foreach (var (a, c, q, good) in outcomes)
         {
             var (author, capability, terms) = (Authors[a], Capabilities[c], MatrixTerms.FromText(Queries[q]));
-            var ordinal = model.Record(author, capability, terms, good);
-            statements.Add(new Statement(author, capability, ordinal, terms, good, model.Find(author, capability)));
+            model.Record(author, capability, terms, good);
+            statements.Add(new Statement(author, capability, model.Find(author, capability)));
         }
 
         return statements;
@@ -55,19 +55,6 @@ public class MatrixModelTests
                 && other.ToCanonicalBytes().SequenceEqual(truth.ToCanonicalBytes())
                 && Ranked(one).SequenceEqual(Ranked(other));
         });
-    }
-
-    [Fact]
-    public void Vote_is_applied_once_and_in_ordinal_order()
-    {
-        var model = new MatrixModel();
-        var terms = MatrixTerms.FromText(Queries[0]);
-        Assert.Equal(VoteResult.OutOfOrder, model.Apply("alice", "dora/search", 2, terms, good: true));
-        Assert.Equal(VoteResult.Applied, model.Apply("alice", "dora/search", 1, terms, good: true));
-        Assert.Equal(VoteResult.Duplicate, model.Apply("alice", "dora/search", 1, terms, good: true));
-        Assert.Equal(VoteResult.Applied, model.Apply("alice", "dora/search", 2, terms, good: false));
-        Assert.Equal(2UL, model.GetOutcomeCount("alice"));
-        Assert.Equal(1UL, model.Find("alice", "dora/search").Good);
     }
 
     [Fact]
@@ -139,23 +126,9 @@ public class MatrixModelTests
     {
         var random = new Random(seed);
         var model = new MatrixModel();
-        var last = statements.GroupBy(s => (s.Author, s.Capability)).Select(g => g.Last());
-        var received = statements.Concat(statements.Where(_ => random.Next(3) == 0)).Select(s => (Statement: s, IsDelta: random.Next(2) == 0)).ToArray();
+        var received = statements.Concat(statements.Where(_ => random.Next(3) == 0)).ToArray();
         random.Shuffle(received);
-        var lastly = last.Select(s => (Statement: s, IsDelta: true)).ToArray();
-        random.Shuffle(lastly);
-        foreach (var (s, isDelta) in received.Concat(lastly))
-        {
-            if (isDelta)
-            {
-                model.Merge(s.Author, s.Capability, s.Sums);
-            }
-            else
-            {
-                model.Apply(s.Author, s.Capability, s.Ordinal, s.Terms, s.Good);
-            }
-        }
-
+        Array.ForEach(received, s => model.Merge(s.Author, s.Capability, s.Sums));
         return model;
     }
 

@@ -1,17 +1,13 @@
 using Akka.Event;
-using Google.Protobuf;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Tools.Prices;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Circles;
 
@@ -60,12 +56,12 @@ public sealed class MatrixStrangerTests : IDisposable
         var (keys, peer) = (Strangers[0], Strangers[0].PeerId.ToString());
         _directory.Set(peer, PeerRelation.Trusted);
         Offer(state, peer, Enumerable.Range(0, 600).Select(i => ($"t{i}", "Text.")));
-        Merge(state, keys, round: 0, capabilities: 1000, terms: 0);
-        Assert.Equal((600, 1000), (state.Index.Count, state.Model.GetSums(peer).Count));
+        Merge(state, keys, round: 0, capabilities: 2000, terms: 0);
+        Assert.Equal((600, 2000), (state.Index.Count, state.Model.GetSums(peer).Count));
         _directory.Set(peer, PeerRelation.Stranger);
         state.OnDirectoryChanged();
         Assert.InRange(state.Index.Count, 1, 599);
-        Assert.InRange(state.Model.GetSums(peer).Count, 1, 999);
+        Assert.InRange(state.Model.GetSums(peer).Count, 1, 1999);
     }
 
     [Theory]
@@ -112,9 +108,10 @@ public sealed class MatrixStrangerTests : IDisposable
     {
         var sums = OutcomeSums.Empty.With([.. Enumerable.Range(0, terms).Select(term => (uint)term)], good: true);
         var provider = KeyPair.FromSeed(new byte[32]).PeerId;
-        var delta = new MatrixDelta { Sums = { Enumerable.Range(0, capabilities).Select(i => sums.ToWire($"{provider}/{9 - round}-{i}")) } };
-        var envelope = SignedEnvelope.Seal(author, EnvelopeTypes.MatrixDelta, delta.ToByteArray(), new HybridTime(1, 0));
-        state.Merge(envelope, MatrixGossip.ReadDelta(envelope)!);
+        for (var i = 0; i < capabilities; i++)
+        {
+            state.Merge(author.PeerId.ToString(), $"{provider}/{9 - round}-{i}", sums);
+        }
     }
 
     private long GetDiskBytes() => _folder.GetFiles().Sum(file => file.Length);

@@ -340,7 +340,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
         if (newEvents.Count == 0)
         {
-            message.Acknowledge(_state.Credits.Envelopes.Where(envelope => !envelope.Audience.IsPrivate));
+            message.Acknowledge();
             return;
         }
 
@@ -355,7 +355,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
             () =>
             {
                 ReportSharedEnvelopes();
-                message.Acknowledge(_state.Credits.Envelopes.Where(envelope => !envelope.Audience.IsPrivate));
+                message.Acknowledge();
             }
         );
     }

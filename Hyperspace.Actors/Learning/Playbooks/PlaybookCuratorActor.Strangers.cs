@@ -5,7 +5,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
 /// Holds strangers' lessons apart from the playbook, so that they cannot displace, reword or prune a trusted lesson. They are never persisted: after a restart,
-/// they are fetched again from neighbors.
+/// they are fetched again from the index.
 /// </summary>
 internal sealed partial class PlaybookCuratorActor
 {

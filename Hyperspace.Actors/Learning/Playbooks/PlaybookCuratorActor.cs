@@ -134,7 +134,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
                 OnStateChanged();
             }
 
-            message.Acknowledge(_state.Envelopes.Concat(_strangers.Envelopes).Where(envelope => !envelope.Audience.IsPrivate));
+            message.Acknowledge();
         }
     }
 

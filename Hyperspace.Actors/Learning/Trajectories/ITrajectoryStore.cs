@@ -1,6 +1,5 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 
@@ -42,16 +41,6 @@ internal sealed record RunOrigin(string? ContextId, SessionId? SessionId);
 /// <param name="Envelope">The signed run.</param>
 /// <param name="Origin">The context and session that the run was recorded with.</param>
 internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
-
-/// <summary>
-/// The ids of a task type's runs, for syncing with neighbors. One set contains the runs that this peer can offer. The other contains all runs that this peer
-/// knows, including evicted ones. Without the second set, evicted runs would be fetched again in every sync.
-/// </summary>
-/// <param name="Advertised">
-/// The ids that are advertised to neighbors: all stored runs of other authors, and this peer's best runs up to the per-author limit.
-/// </param>
-/// <param name="Known">The ids that are not requested from neighbors: stored runs and recently evicted runs.</param>
-internal sealed record RunIds(IdSet Advertised, IdSet Known);
 
 /// <summary>
 /// A thread-safe store for the signed runs of all task types. The order in which runs are added does not matter, and adding a run twice has no effect. When a
@@ -102,14 +91,11 @@ internal interface ITrajectoryStore : IAsyncDisposable
     /// <param name="isSelected">Returns whether an author's runs count.</param>
     Task<IReadOnlyDictionary<string, long>> GetChecksumsAsync(string? taskType, Func<string, bool> isSelected);
 
-    /// <summary>Returns the ids of a task type's public runs, for syncing with neighbors.</summary>
-    Task<RunIds> GetIdsAsync(string taskType);
+    /// <summary>Returns this peer's newest public runs, outlines and retractions of a task type, up to a maximum count.</summary>
+    Task<IReadOnlyList<SignedEnvelope>> GetOwnPublicAsync(string taskType, int count);
 
-    /// <summary>
-    /// Looks up runs by id, in order, until their total size would exceed <paramref name="maxBytes"/>. Returns the runs that were found and the number of ids
-    /// that were looked up.
-    /// </summary>
-    Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes);
+    /// <summary>Returns a run by its id, or null if the run is not stored.</summary>
+    Task<SignedEnvelope?> FindAsync(string taskType, string id);
 
     /// <summary>Stores the full content of a large run whose truncated copy is already stored. Returns false if no stored run refers to that content.</summary>
     Task<bool> AddBodyAsync(RunBody body);

@@ -24,7 +24,7 @@ internal enum RunPool
     /// <summary>Outlines of runs.</summary>
     Outlines,
 
-    /// <summary>Records that retract a run. They are stored and synced like runs, but are never held in memory.</summary>
+    /// <summary>Records that retract a run. They are stored and published like runs, but are never held in memory.</summary>
     Retractions = 4,
 }
 

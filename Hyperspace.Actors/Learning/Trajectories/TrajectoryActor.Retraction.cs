@@ -38,8 +38,8 @@ internal sealed partial class TrajectoryActor
     private async Task<RetractionResult> RetractAsync(string id)
     {
         var idBytes = Convert.FromHexString(id);
-        var (found, _) = await _services.Store.FindAsync(_taskType, [idBytes], TrajectoryRules.MaxEnvelopeBytes).ConfigureAwait(false);
-        if (found is not [var run] || run.Author != _services.Identity.PeerId || StoredTrajectory.Read(run, _taskType, out _) is not { Retracts: null })
+        var run = await _services.Store.FindAsync(_taskType, id).ConfigureAwait(false);
+        if (run is null || run.Author != _services.Identity.PeerId || StoredTrajectory.Read(run, _taskType, out _) is not { Retracts: null })
         {
             return new RetractionFailed(
                 new Refusal(

@@ -279,7 +279,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         var publish = new TrajectoryMessages.Publish(envelope, outline.TaskType);
         if (recording.Sharing.RevealsTaskType)
         {
-            // Stored so that peers that follow the task type later can fetch it. The store logs a failure.
+            // Stored so that it can be published again after a restart. The store logs a failure.
             _services.Store.AddAsync(_taskType, envelope, StoredTrajectory.Read(envelope, _taskType, out _)!).PipeTo(Context.Parent, success: _ => publish);
         }
         else

@@ -17,14 +17,12 @@ internal sealed partial class TrajectoryExchangeActor
             return new Refusal(ErrorCodes.InvalidParams, "Invalid trajectoryId: expected 64 lowercase hex digits.");
         }
 
-        var (found, _) = await _services
-            .Store.FindAsync(_taskType, [Convert.FromHexString(get.TrajectoryId)], TrajectoryRules.MaxEnvelopeBytes)
-            .ConfigureAwait(false);
-        if (found.Count == 0 || StoredTrajectory.Read(found[0], _taskType, out _) is not { Retracts: null } record)
+        var found = await _services.Store.FindAsync(_taskType, get.TrajectoryId).ConfigureAwait(false);
+        if (found is null || StoredTrajectory.Read(found, _taskType, out _) is not { Retracts: null } record)
         {
             return new Refusal(
                 ErrorCodes.NotFound,
-                "No run with this id is stored for the task type. Follow the task type to receive runs from neighboring peers."
+                "No run with this id is stored for the task type. Follow the task type to receive the runs of other peers."
             );
         }
 
@@ -39,7 +37,7 @@ internal sealed partial class TrajectoryExchangeActor
             return new TrajectoryFound(TrajectoryMapper.ToView(record), Full: false);
         }
 
-        var (full, refusal) = await _services.Bodies.GetFullRunAsync(found[0].Author, signed, cancellationToken).ConfigureAwait(false);
+        var (full, refusal) = await _services.Bodies.GetFullRunAsync(found.Author, signed, cancellationToken).ConfigureAwait(false);
         return full is null ? refusal! : new TrajectoryFound(TrajectoryMapper.ToView(record, signed, full), Full: true);
     }
 }

@@ -1,53 +1,35 @@
 using Akka.Actor;
 using Akka.Event;
-using Google.Protobuf;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Exchanges a task type's records with other peers through gossip and anti-entropy syncs. Syncs run periodically, when the task type is first subscribed to,
-/// and when another peer connects. Only one sync runs at a time. Received runs are written directly to disk, so the exchange continues even while the task type
-/// is not loaded in memory.
+/// Receives a task type's public records from gossip and from the index. Runs are written directly to disk, and other records are buffered, so the exchange
+/// continues while the task type is not loaded in memory.
 /// </summary>
-internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimers
+internal sealed partial class TrajectoryExchangeActor : HandlerActor
 {
-    private const int InitialSyncPeerCount = 3;
-    private const int MinRejectedIds = 16_384;
+    /// <summary>The maximum number of records that are buffered while the task type is not loaded in memory.</summary>
+    public const int MaxDeferred = 64;
 
-    // The ids are cached only for the few calls of one sync, because a million ids take 32 MB.
-    private static readonly TimeSpan IdCacheRetention = TimeSpan.FromSeconds(5);
+    // Allows time for the journal write and for activating the task type.
+    private static readonly TimeSpan IngestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly SyncSchedule _schedule = new();
-    private readonly List<(IActorRef ReplyTo, SetSyncRequest Request)> _deferredRequests = [];
-    private readonly Predicate<SignedEnvelope> _isValid;
+    private readonly List<SignedEnvelope> _deferred = [];
     private readonly CancellationTokenSource _stopped = new();
-    private SharedEnvelopes _sharedEnvelopes = SharedEnvelopes.Unknown;
 
-    // The ids of envelopes that a sync fetched but that were not stored, because they were invalid or were immediately evicted from the playbook or the
-    // credits.
-    private RecentIdSet _rejected = RecentIdSet.Empty(MinRejectedIds);
-
-    // Loaded from disk on demand and invalidated on every change.
-    private Task<RunIds>? _cachedIds;
-
-    /// <param name="taskType">The task type.</param>
-    /// <param name="services">The actor's dependencies.</param>
-    /// <param name="isValid">A predicate that returns whether an envelope other than a run belongs to the task type and is within all limits.</param>
-    public TrajectoryExchangeActor(string taskType, TrajectoryServices services, Predicate<SignedEnvelope> isValid)
+    public TrajectoryExchangeActor(string taskType, TrajectoryServices services)
     {
         _taskType = taskType;
         _services = services;
-        _isValid = isValid;
         Receive<TrajectoryCommands.Get>(get =>
             GetAsync(get, _stopped.Token)
                 .PipeTo(
@@ -56,19 +38,33 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
                     failure: e => new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run: {e.Message}")
                 )
         );
-        Receive<TrajectoryMessages.Ingest>(OnIngest);
+        Receive<TrajectoryMessages.Ingest>(ingest => StoreRunsAsync([ingest.Envelope]).PipeTo(Self, success: result => result.Stored));
         Receive<TrajectoryMessages.Defer>(OnDefer);
-        Receive<TrajectoryMessages.RunsStored>(OnRunsStored);
-        Receive<RejectedEnvelopes>(rejected =>
+        Receive<TrajectoryMessages.RunsStored>(stored =>
         {
-            _rejected = _rejected.Add(IdSet.Create(rejected.GetCachedIds.Select(Convert.FromHexString)));
-            _cachedIds = null;
+            if (stored.Runs.Count > 0)
+            {
+                Context.Parent.Tell(stored);
+            }
         });
-        RegisterNeighborHandlers();
-        RegisterTaskTypeHandlers();
-    }
+        Receive<TrajectoryMessages.DeliverDeferred>(_ =>
+        {
+            foreach (var group in _deferred.GroupBy(envelope => envelope.Type))
+            {
+                Context.Parent.Tell(new TrajectoryMessages.ReceivedEnvelopes([.. group], null));
+            }
 
-    public ITimerScheduler Timers { get; set; } = null!;
+            _deferred.Clear();
+            Context.Parent.Tell(new TrajectoryMessages.DeferredDelivered());
+        });
+        Receive<TrajectoryMessages.Pull>(_ =>
+            PullAsync(Self, Context.Parent, _stopped.Token)
+                .PipeTo(Self, success: isStored => new PullEnded(isStored ? null : "a record could not be stored"), failure: e => new PullEnded(e.Message))
+        );
+        Receive<PullEnded>(OnPullEnded);
+        Receive<TrajectoryMessages.Republish>(republish => RepublishAsync(republish.Envelopes).PipeTo(Self, failure: e => new RepublishFailed(e.Message)));
+        Receive<RepublishFailed>(failed => _log.Warning("Failed to publish the stored records of task type {0} again: {1}", _taskType, failed.Reason));
+    }
 
     protected override void PostStop()
     {
@@ -76,85 +72,11 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         _stopped.Dispose();
     }
 
-    private void RegisterNeighborHandlers()
-    {
-        Receive<TrajectoryMessages.Followed>(_ =>
-        {
-            var peers = _services.Sync.ConnectedPeers.ToArray();
-            _services.Random.Shuffle(peers);
-            foreach (var peer in peers.Take(InitialSyncPeerCount))
-            {
-                _schedule.Add(peer);
-            }
-
-            StartNextSync();
-            ScheduleSync();
-        });
-        Receive<TrajectoryMessages.NeighborConnected>(connected =>
-        {
-            _schedule.Add(connected.Peer);
-            StartNextSync();
-        });
-        Receive<SyncDue>(_ =>
-        {
-            if (_schedule.IsEmpty && _services.Sync.ConnectedPeers.ToArray() is { Length: > 0 } peers)
-            {
-                _schedule.Add(peers[_services.Random.Next(peers.Length)]);
-            }
-
-            StartNextSync();
-            ScheduleSync();
-        });
-        Receive<TrajectoryMessages.HandleSyncRequest>(compare => HandleSyncRequest(compare.Request, Sender));
-        Receive<SyncCompleted>(OnSyncCompleted);
-        Receive<ClearIdCache>(_ => _cachedIds = null);
-    }
-
-    private void RegisterTaskTypeHandlers()
-    {
-        Receive<TrajectoryMessages.SharedEnvelopesChanged>(changed =>
-        {
-            _sharedEnvelopes = _sharedEnvelopes.WithActive(changed.Envelopes);
-            _cachedIds = null;
-            var pending = _deferredRequests.ToList();
-            _deferredRequests.Clear();
-            pending.ForEach(deferred => HandleSyncRequest(deferred.Request, deferred.ReplyTo));
-            if (!_schedule.IsEmpty)
-            {
-                StartNextSync();
-            }
-        });
-        Receive<TrajectoryMessages.DeliverDeferred>(_ =>
-        {
-            foreach (var group in _sharedEnvelopes.Deferred.GroupBy(envelope => envelope.Type))
-            {
-                Context.Parent.Tell(new TrajectoryMessages.ReceivedEnvelopes([.. group], null));
-            }
-
-            _sharedEnvelopes = _sharedEnvelopes.WithoutDeferred();
-            _cachedIds = null;
-            Context.Parent.Tell(new TrajectoryMessages.DeferredDelivered());
-        });
-        Receive<TrajectoryMessages.LocalRunStored>(_ => _cachedIds = null);
-        Receive<TrajectoryMessages.Passivated>(_ => _sharedEnvelopes = _sharedEnvelopes.Passivate());
-    }
-
-    private void OnIngest(TrajectoryMessages.Ingest message)
-    {
-        if (StoredTrajectory.ReadRemote(message.Envelope, _taskType, out _) is { } run)
-        {
-            _services
-                .Store.AddAsync(_taskType, message.Envelope, run)
-                .PipeTo(Self, success: outcome => new TrajectoryMessages.RunsStored(outcome == RunWriteResult.Stored ? [run] : []));
-        }
-    }
-
     private void OnDefer(TrajectoryMessages.Defer message)
     {
         var (envelopes, replyTo) = (message.Received.Envelopes, message.Received.ReplyTo ?? ActorRefs.Nobody);
-        _sharedEnvelopes = envelopes.Aggregate(_sharedEnvelopes, (shared, envelope) => shared.Defer(envelope));
-        _cachedIds = null;
-        if (_sharedEnvelopes.Deferred.Count >= SharedEnvelopes.MaxDeferred)
+        _deferred.AddRange([.. envelopes.ExceptBy(_deferred.Select(known => known.Id), envelope => envelope.Id).Take(MaxDeferred - _deferred.Count)]);
+        if (_deferred.Count >= MaxDeferred)
         {
             Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
             replyTo.Tell(
@@ -166,139 +88,60 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         }
         else
         {
-            replyTo.Tell(new TrajectoryMessages.Ingested([]));
+            replyTo.Tell(new TrajectoryMessages.Ingested());
         }
     }
 
-    private void OnRunsStored(TrajectoryMessages.RunsStored stored)
+    private void OnPullEnded(PullEnded ended)
     {
-        if (stored.Runs.Count > 0)
+        if (ended.Failure is not null)
         {
-            _cachedIds = null;
-            Context.Parent.Tell(stored);
+            _log.Info("The read of task type {0} did not complete and is repeated at its next use: {1}", _taskType, ended.Failure);
+            _services.Exchange.Invalidate(_taskType);
         }
+
+        Context.Parent.Tell(new TrajectoryMessages.CaughtUp());
     }
 
-    private void ScheduleSync() => Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
-
-    private void StartNextSync()
+    private async Task<bool> PullAsync(IActorRef self, IActorRef parent, CancellationToken cancellationToken)
     {
-        if (_schedule.IsRunning)
+        var isStored = true;
+        foreach (var group in (await _services.Exchange.PullAsync(_taskType, cancellationToken).ConfigureAwait(false)).GroupBy(record => record.Type))
         {
-            return;
-        }
-
-        if (_schedule.IsEmpty)
-        {
-            Context.Parent.Tell(new TrajectoryMessages.CaughtUp());
-            return;
-        }
-
-        if (!_sharedEnvelopes.IsKnown)
-        {
-            Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
-            return;
-        }
-
-        var peer = _schedule.Begin()!;
-        SyncAsync(peer, GetCachedIds(), Self, Context.Parent, _stopped.Token)
-            .PipeTo(Self, success: failure => new SyncCompleted(peer, failure), failure: e => new SyncCompleted(peer, e.Message));
-    }
-
-    private void OnSyncCompleted(SyncCompleted completed)
-    {
-        _schedule.End();
-        if (completed.Failure is not null)
-        {
-            _log.Info("Sync of task type {0} with peer {1} did not complete: {2}", _taskType, completed.Peer, completed.Failure);
-        }
-
-        StartNextSync();
-    }
-
-    /// <summary>Replies to a neighbor's sync request, first loading the task type into memory if necessary.</summary>
-    private void HandleSyncRequest(SetSyncRequest request, IActorRef replyTo)
-    {
-        if (_sharedEnvelopes.IsKnown && !request.Want.Any(id => _sharedEnvelopes.IsPassivated(Convert.ToHexStringLower(id.Span))))
-        {
-            CreateReplyAsync(request, request.Prefixes.Count > 0 ? GetCachedIds() : Task.FromResult(new RunIds(IdSet.Empty, IdSet.Empty)), _sharedEnvelopes)
-                .PipeTo(replyTo);
-        }
-        else
-        {
-            // This list stays small, because the RPC service limits concurrent requests and each request has a short timeout.
-            _deferredRequests.Add((replyTo, request));
-            Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
-        }
-    }
-
-    private Task<RunIds> GetCachedIds()
-    {
-        Timers.StartSingleTimer(nameof(ClearIdCache), ClearIdCache.Instance, IdCacheRetention);
-        if (_cachedIds is { IsFaulted: true })
-        {
-            _cachedIds = null;
-        }
-
-        return _cachedIds ??= LoadIdsAsync(_sharedEnvelopes, _rejected.All);
-    }
-
-    private async Task<RunIds> LoadIdsAsync(SharedEnvelopes shared, IdSet rejected)
-    {
-        var (runs, sharedIds) = (await _services.Store.GetIdsAsync(_taskType).ConfigureAwait(false), IdSet.Create(shared.Ids.Select(Convert.FromHexString)));
-        return new RunIds(runs.Advertised.Union(sharedIds), runs.Known.Union(sharedIds).Union(rejected));
-    }
-
-    private async Task<SetSyncReply> CreateReplyAsync(SetSyncRequest request, Task<RunIds> ids, SharedEnvelopes shared)
-    {
-        var reply = new SetSyncReply();
-        if (request.Prefixes.Count > 0)
-        {
-            // This can hash megabytes of ids, so run it on the thread pool to keep the actor responsive.
-            var advertised = (await ids.ConfigureAwait(false)).Advertised;
-            await Task.Run(() => SetReconciliation.AddRanges(advertised, request, reply)).ConfigureAwait(false);
-        }
-
-        if (request.Want.Count == 0)
-        {
-            return reply;
-        }
-
-        var wanted = request.Want.Select(id => id.ToByteArray()).ToList();
-        var (runs, lookedFor) = await _services.Store.FindAsync(_taskType, wanted, SetReconciliation.MaxReplyBytes).ConfigureAwait(false);
-        var runsById = runs.Where(envelope => envelope.Audience.IsPublic).ToDictionary(envelope => envelope.Id, StringComparer.Ordinal);
-        var bytes = 0;
-        foreach (var id in wanted.Take(lookedFor).Select(Convert.ToHexStringLower))
-        {
-            if ((runsById.GetValueOrDefault(id) ?? shared.Find(id)) is { } envelope)
+            if (group.Key == EnvelopeTypes.Trajectory)
             {
-                bytes += envelope.Bytes.Length;
-                if (bytes > SetReconciliation.MaxReplyBytes && reply.Envelopes.Count > 0)
-                {
-                    break;
-                }
-
-                reply.Envelopes.Add(UnsafeByteOperations.UnsafeWrap(envelope.Bytes));
+                var (stored, isComplete) = await StoreRunsAsync(group).ConfigureAwait(false);
+                self.Tell(stored);
+                isStored &= isComplete;
             }
-
-            reply.LookedFor++;
+            else
+            {
+                var reply = await parent
+                    .Ask<object>(replyTo => new TrajectoryMessages.ReceivedEnvelopes([.. group], replyTo), IngestTimeout, cancellationToken)
+                    .ConfigureAwait(false);
+                isStored &= reply is TrajectoryMessages.Ingested;
+            }
         }
 
-        return reply;
+        return isStored;
     }
 
-    /// <summary>The ids of envelopes that were fetched during a sync but not stored. These envelopes are not requested again.</summary>
-    private sealed record RejectedEnvelopes(IReadOnlyList<string> GetCachedIds);
-
-    private sealed record SyncCompleted(PeerId Peer, string? Failure);
-
-    private sealed class SyncDue
+    // The store logs a failed write.
+    private async Task<(TrajectoryMessages.RunsStored Stored, bool IsComplete)> StoreRunsAsync(IEnumerable<SignedEnvelope> envelopes)
     {
-        public static SyncDue Instance { get; } = new();
+        var runs = envelopes.Select(e => (Envelope: e, Run: StoredTrajectory.ReadRemote(e, _taskType, out _))).Where(r => r.Run is not null).ToList();
+        var outcomes = await Task.WhenAll(runs.Select(run => _services.Store.AddAsync(_taskType, run.Envelope, run.Run!))).ConfigureAwait(false);
+        var stored = new TrajectoryMessages.RunsStored([.. runs.Where((_, i) => outcomes[i] == RunWriteResult.Stored).Select(run => run.Run!)]);
+        return (stored, outcomes.All(outcome => outcome is RunWriteResult.Stored or RunWriteResult.AlreadyExists));
     }
 
-    private sealed class ClearIdCache
+    private async Task RepublishAsync(IReadOnlyList<SignedEnvelope> lessons)
     {
-        public static ClearIdCache Instance { get; } = new();
+        var runs = await _services.Store.GetOwnPublicAsync(_taskType, RunExchangeLimits.MaxPendingRecords).ConfigureAwait(false);
+        _services.Exchange.Republish(_taskType, [.. runs, .. lessons]);
     }
+
+    private sealed record PullEnded(string? Failure);
+
+    private sealed record RepublishFailed(string Reason);
 }

@@ -1,34 +1,27 @@
 using Akka.Actor;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>In-process messages between the actors of a task type.</summary>
 internal static class TrajectoryMessages
 {
-    /// <summary>A message that delivers a verified run to the actor that exchanges records with other peers. The run was received by gossip.</summary>
+    /// <summary>A message that delivers a verified run to the actor that exchanges records with other peers.</summary>
     public sealed record Ingest(SignedEnvelope Envelope);
 
     /// <summary>
-    /// A message that asks for signed records to be buffered until the task type's data is loaded into memory again. It is sent to the actor that syncs with
-    /// other peers. The buffer has a size limit.
+    /// A message that asks for signed records to be buffered until the task type's data is loaded into memory again. It is sent to the actor that receives
+    /// the records of other peers. The buffer has a size limit.
     /// </summary>
     public sealed record Defer(ReceivedEnvelopes Received);
 
-    /// <summary>
-    /// A message that reports that this peer has subscribed to the task type. The actor that syncs with other peers then starts the first sync.
-    /// </summary>
-    public sealed record Followed;
+    /// <summary>A message that asks for a task type's best records to be read from the index and stored. The reply is <see cref="CaughtUp"/>.</summary>
+    public sealed record Pull;
 
-    /// <summary>A message that reports that a peer has connected. The receiving actor then starts syncing the task type's records with that peer.</summary>
-    public sealed record NeighborConnected(PeerId Peer);
+    /// <summary>A message that asks for this peer's recent public runs of a task type to be published again, together with its other public records.</summary>
+    public sealed record Republish(IReadOnlyList<SignedEnvelope> Envelopes);
 
-    /// <summary>
-    /// A message that lists the signed records that should now be shared with neighbors. Runs are not included. It is sent to the actor that syncs with
-    /// neighbors, and only while the task type's data is in memory.
-    /// </summary>
+    /// <summary>A message that lists the signed records that a child actor holds in memory. Runs are not included.</summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
 
     /// <summary>
@@ -40,27 +33,13 @@ internal static class TrajectoryMessages
     /// <summary>A reply that confirms the delivery of all signed records that were buffered while the task type was not loaded in memory.</summary>
     public sealed record DeferredDelivered;
 
-    /// <summary>A message that reports that a local run was stored. The actor that syncs with other peers then discards its cached list of run ids.</summary>
-    public sealed record LocalRunStored;
-
-    /// <summary>A message that reports that the task type was unloaded from memory. It is sent to the actor that syncs with other peers.</summary>
-    public sealed record Passivated;
-
-    /// <summary>
-    /// A message that delivers a neighbor's request to compare its set of records with this peer's set. The reply is a <see cref="SetSyncReply"/>.
-    /// </summary>
-    public sealed record HandleSyncRequest(SetSyncRequest Request);
-
     /// <summary>
     /// A message that notifies the task type's actor that runs from other peers were written to disk. That actor forwards the message to the child that holds
     /// runs in memory.
     /// </summary>
     public sealed record RunsStored(IReadOnlyList<StoredTrajectory> Runs);
 
-    /// <summary>
-    /// A message that asks the actor for a task type to load its data into memory. The data is needed to answer a neighbor's request or to process buffered
-    /// records.
-    /// </summary>
+    /// <summary>A message that asks the actor for a task type to load its data into memory, so that buffered records are processed.</summary>
     public sealed record ActivationRequested;
 
     /// <summary>
@@ -106,8 +85,7 @@ internal static class TrajectoryMessages
     public sealed record ReceivedEnvelopes(IReadOnlyList<SignedEnvelope> Envelopes, IActorRef? ReplyTo);
 
     /// <summary>Confirms that envelopes were ingested.</summary>
-    /// <param name="Rejected">The ids of the envelopes that changed nothing or ranked too low to be stored.</param>
-    public sealed record Ingested(IReadOnlyList<string> Rejected);
+    public sealed record Ingested;
 
     /// <summary>
     /// A message that requests a ranking of a task type's newly arrived runs. The actor that holds the runs first reports any change to the set of best runs,
@@ -139,7 +117,7 @@ internal static class TrajectoryMessages
     public sealed record StopRuns;
 
     /// <summary>
-    /// A message that notifies the task type's actor that all scheduled syncs have finished and that the fetched records have been forwarded.
+    /// A message that notifies the task type's actor that a read of the index has ended and that its records have been forwarded.
     /// </summary>
     public sealed record CaughtUp;
 }

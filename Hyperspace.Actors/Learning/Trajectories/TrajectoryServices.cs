@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Learning.Exchange;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
@@ -7,21 +7,17 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="Identity">This peer's identity, which signs local runs.</param>
 /// <param name="Clock">The clock for envelope timestamps.</param>
 /// <param name="Time">The time source for validating envelopes.</param>
-/// <param name="Sync">The client that syncs with neighbors.</param>
+/// <param name="Exchange">The service that publishes and reads public records.</param>
 /// <param name="Store">The store for runs.</param>
 /// <param name="Bodies">The service that fetches the full bodies of compact runs.</param>
-/// <param name="SyncInterval">The average interval between syncs of a task type with a neighbor.</param>
-/// <param name="Random">A thread-safe random number generator for choosing neighbors and adding jitter.</param>
 /// <param name="Access">The rules for audiences and trust.</param>
 internal sealed record TrajectoryServices(
     PeerIdentity Identity,
     HybridClock Clock,
     TimeProvider Time,
-    SyncClient Sync,
+    RunExchange Exchange,
     ITrajectoryStore Store,
     RunBodyService Bodies,
-    TimeSpan SyncInterval,
-    Random Random,
     LearningAccess Access
 )
 {

@@ -3,7 +3,6 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
@@ -26,7 +25,6 @@ internal sealed class TrajectoryStore : ITrajectoryStore
     private readonly Channel<PendingWrite> _writes = Channel.CreateBounded<PendingWrite>(new BoundedChannelOptions(MaxQueuedWrites) { SingleReader = true });
     private readonly SemaphoreSlim _readers = new(MaxReaders);
     private readonly string _path;
-    private readonly int _recordsPerAuthor;
     private readonly Func<string, bool>? _isTrusted;
     private readonly ILogger _log;
     private readonly Func<TrajectoryStoreWriter> _openWriter;
@@ -59,7 +57,6 @@ internal sealed class TrajectoryStore : ITrajectoryStore
     )
     {
         _path = Path.Combine(dataDirectory, ExperienceFile.FileName);
-        _recordsPerAuthor = limits.MaxRecordsPerAuthor;
         _isTrusted = isTrusted;
         _log = log;
         ExperienceFile.EnsureCreated(_path);
@@ -242,34 +239,23 @@ internal sealed class TrajectoryStore : ITrajectoryStore
             return checksums;
         });
 
-    public Task<RunIds> GetIdsAsync(string taskType) =>
+    public Task<IReadOnlyList<SignedEnvelope>> GetOwnPublicAsync(string taskType, int count) =>
         ReadAsync(file =>
         {
-            using var named = file.Command(
+            using var command = file.Command(
                 $"""
-                WITH mine AS (SELECT number FROM task_types WHERE name = $type)
-                SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND {ExperienceFile.IsPublic} AND (own = 0 OR id NOT IN (
-                  SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND own = 1 AND {ExperienceFile.IsPublic}
-                  ORDER BY {ExperienceFile.BestFirstOrderBy} LIMIT -1 OFFSET $perAuthor))
-                ORDER BY id
+                SELECT id, bytes, 1 FROM (
+                  SELECT id, place FROM runs WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND own = 1 AND {ExperienceFile.IsPublic}
+                  ORDER BY wall_ms DESC, counter DESC LIMIT $count)
+                JOIN envelopes USING (place)
                 """,
                 ("$type", taskType),
-                ("$perAuthor", _recordsPerAuthor)
+                ("$count", count)
             );
-            using var own = file.Command(
-                $"""
-                SELECT id FROM runs WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND own = 1 AND {ExperienceFile.IsPublic} ORDER BY id
-                """,
-                ("$type", taskType)
-            );
-            var ids = ReadIds(named);
-            var held = ids.Union(ReadIds(own));
-
-            // Read the evicted ids last, so that a run that is evicted concurrently appears in at least one of the two sets.
-            return new RunIds(ids, FindTaskTypeNumber(file, taskType) is { } type ? held.Union(_writer?.GetEvictedIds(type) ?? IdSet.Empty) : held);
+            return ReadEnvelopes(command);
         });
 
-    public Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes) =>
+    public Task<SignedEnvelope?> FindAsync(string taskType, string id) =>
         ReadAsync(file =>
         {
             using var command = file.Command(
@@ -278,23 +264,9 @@ internal sealed class TrajectoryStore : ITrajectoryStore
                 WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND id = $id
                 """,
                 ("$type", taskType),
-                ("$id", DBNull.Value)
+                ("$id", Convert.FromHexString(id))
             );
-            var found = new List<SignedEnvelope>();
-            for (var i = 0; i < ids.Count; i++)
-            {
-                command.Parameters["$id"].Value = ids[i];
-                var one = ReadEnvelopes(command);
-                maxBytes -= one.Sum(envelope => envelope.Bytes.Length);
-                if (maxBytes < 0 && found.Count > 0)
-                {
-                    return ((IReadOnlyList<SignedEnvelope>)found, i);
-                }
-
-                found.AddRange(one);
-            }
-
-            return (found, ids.Count);
+            return ReadEnvelopes(command) is [var run] ? run : null;
         });
 
     public Task<Audience?> FindAudienceAsync(string id) =>
@@ -355,20 +327,6 @@ internal sealed class TrajectoryStore : ITrajectoryStore
     {
         using var number = file.Command("SELECT number FROM task_types WHERE name = $type", ("$type", taskType));
         return number.ExecuteScalar() as long?;
-    }
-
-    private static IdSet ReadIds(SqliteCommand command)
-    {
-        using var rows = command.ExecuteReader();
-        using var ids = new MemoryStream();
-        var id = new byte[IdSet.IdBytes];
-        while (rows.Read())
-        {
-            rows.GetBytes(0, 0, id, 0, id.Length);
-            ids.Write(id);
-        }
-
-        return IdSet.FromSorted(ids.ToArray());
     }
 
     private static IReadOnlyList<SignedEnvelope> ReadEnvelopes(SqliteCommand command)

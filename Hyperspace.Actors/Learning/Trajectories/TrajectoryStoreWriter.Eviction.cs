@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using Hyperspace.Actors.Replication;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
@@ -7,19 +5,8 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>Evicts data that exceeds the storage limits.</summary>
 internal sealed partial class TrajectoryStoreWriter
 {
-    // Equal to the number of envelopes that one sync can fetch. Each id takes 32 bytes.
-    private const int EvictedIdsPerTaskType = SetReconciliation.MaxEnvelopes;
-    private const int MaxEvictedIds = 8 * EvictedIdsPerTaskType;
-
-    private volatile ImmutableDictionary<long, RecentIdSet> _evicted = ImmutableDictionary<long, RecentIdSet>.Empty;
-
     // The effective limit per task type, which is lowered when all task types together exceed the global limit.
     private int _perTaskTypeLimit;
-
-    /// <summary>
-    /// Returns the ids of the runs that were most recently evicted from a task type. Only evictions since startup are included. This method is thread-safe.
-    /// </summary>
-    public IdSet GetEvictedIds(long taskType) => _evicted.GetValueOrDefault(taskType)?.All ?? IdSet.Empty;
 
     /// <summary>
     /// Evicts runs to keep a task type within its limits. Every author's best run takes priority over any author's second-best. An author that floods the store
@@ -102,22 +89,8 @@ internal sealed partial class TrajectoryStoreWriter
             delete.ExecuteNonQuery();
         }
 
-        TrackEvicted(taskType, IdSet.Create(runs.Select(run => run.Id)));
         var usage = _usage[(taskType, isLocal)];
         _usage[(taskType, isLocal)] = usage with { Records = usage.Records - runs.Count, Bytes = usage.Bytes - runs.Sum(run => run.Size) };
-    }
-
-    // Updated before the commit, so that a reader that no longer finds the runs finds their ids here. The ids are not persisted, because the limits may change
-    // on restart.
-    private void TrackEvicted(long taskType, IdSet evicted)
-    {
-        var all = _evicted.SetItem(taskType, (_evicted.GetValueOrDefault(taskType) ?? RecentIdSet.Empty(EvictedIdsPerTaskType)).Add(evicted));
-        while (all.Count > 1 && all.Sum(ids => (long)ids.Value.All.Count) > MaxEvictedIds)
-        {
-            all = all.Remove(all.MaxBy(ids => ids.Value.All.Count).Key);
-        }
-
-        _evicted = all;
     }
 
     /// <summary>

@@ -8,22 +8,12 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// the most space relative to their trust. The local peer's own counts are never evicted. This type is not thread-safe.
 /// </summary>
 /// <param name="model">The model that holds the outcome sums.</param>
-/// <param name="proofs">The envelopes that prove the sums.</param>
 /// <param name="trust">The source of author weights, or null to weight all authors equally.</param>
-/// <param name="maxSize">The maximum total size of all sums and envelopes. One unit is one term, or <see cref="EnvelopeUnit"/> bytes of envelopes.</param>
-internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
+/// <param name="maxSize">The maximum total size of all sums. One unit is one term.</param>
+internal sealed class MatrixEviction(MatrixModel model, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
 {
-    /// <summary>
-    /// The default limit on the total size of all success and failure counts, including the signed messages that contain them. One unit of size is the memory
-    /// needed to hold the counts for one query word.
-    /// </summary>
+    /// <summary>The default limit on the total size of all success and failure counts. One unit is the memory for the counts of one query word.</summary>
     public const long MaxSize = 8_000_000;
-
-    /// <summary>
-    /// Converts the disk size of signed envelopes to the units of the size limit: this many bytes count as one unit. One unit is also the memory needed for the
-    /// counts of one query word.
-    /// </summary>
-    public const int EnvelopeUnit = 64;
 
     // Added to every author's weight, so that an author with zero weight still gets a small share.
     private const double MinWeight = 1.0 / 16;
@@ -31,12 +21,6 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
     // The lowest-ranked author of the full model, cached per trust version. Authors that do not rank higher are rejected without another scan.
     private (double Weight, ulong Outcomes, string Author)? _lowestRanked;
     private long _trustVersion;
-
-    /// <summary>
-    /// The current total size of all success and failure counts, including the signed messages that carried them. One unit of size is the memory that the
-    /// counts for one query word take.
-    /// </summary>
-    public long Size => model.Size + (proofs.Bytes / EnvelopeUnit);
 
     /// <summary>
     /// Returns whether an author is already known or can be added. If the maximum number of authors has been reached, the new author must outrank the
@@ -73,15 +57,15 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
     public void Shrink()
     {
         var targetSize = maxSize;
-        while (Size > targetSize && model.OtherAuthors.MaxBy(GetEvictionPriority) is { } heaviest)
+        while (model.Size > targetSize && model.OtherAuthors.MaxBy(GetEvictionPriority) is { } heaviest)
         {
             // Evict slightly more than necessary, so that the next delta does not trigger another eviction.
             targetSize = maxSize - (maxSize / 64);
-            var authorTargetSize = GetSize(heaviest) * 7 / 8;
+            var authorTargetSize = model.GetSize(heaviest) * 7 / 8;
             do
             {
                 model.EvictLast(heaviest);
-            } while (Size > targetSize && GetSize(heaviest) > authorTargetSize);
+            } while (model.Size > targetSize && model.GetSize(heaviest) > authorTargetSize);
         }
     }
 
@@ -92,7 +76,5 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
 
     private double GetWeight(string author) => trust?.GetWeight(author) ?? 1;
 
-    private long GetSize(string author) => model.GetSize(author) + (proofs.GetBytes(author) / EnvelopeUnit);
-
-    private double GetEvictionPriority(string author) => GetSize(author) / (GetWeight(author) + MinWeight);
+    private double GetEvictionPriority(string author) => model.GetSize(author) / (GetWeight(author) + MinWeight);
 }

@@ -1,45 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Contracts.Wire;
+using Google.Protobuf.WellKnownTypes;
 
 namespace Hyperspace.Actors.Matrix.Model;
-
-/// <summary>The result of applying a vote.</summary>
-internal enum VoteResult
-{
-    /// <summary>The vote was added to the author's counts.</summary>
-    Applied,
-
-    /// <summary>This vote, or a newer one by the same author, has already been counted.</summary>
-    Duplicate,
-
-    /// <summary>
-    /// The vote (a reported success or failure) was not applied, because earlier votes by the same author are missing. The next totals that the author
-    /// publishes will include the missing votes.
-    /// </summary>
-    OutOfOrder,
-
-    /// <summary>The vote was rejected: its author or capability is not accepted.</summary>
-    Refused,
-}
-
-/// <summary>The result of merging an author's signed outcome counts for one capability.</summary>
-internal enum SumsResult
-{
-    /// <summary>The counts were rejected, because newer signed counts are already stored or there is no room for them.</summary>
-    Refused,
-
-    /// <summary>Identical signed counts were already stored.</summary>
-    Same,
-
-    /// <summary>
-    /// The stored counts did not change, but are now confirmed. They were built from individually reported results, and the author has now signed the same
-    /// total.
-    /// </summary>
-    Proven,
-
-    /// <summary>The signed counts were new and have been stored.</summary>
-    Updated,
-}
 
 /// <summary>A change to one author's success and failure counts for one capability.</summary>
 /// <param name="Author">The author's peer id.</param>
@@ -51,8 +13,7 @@ internal readonly record struct SumsChange(string Author, string Capability, Out
 /// <summary>
 /// A CRDT that stores how often each capability succeeded and failed, with one register per author and capability. When two values conflict, the one that
 /// counts more outcomes wins, and ties are broken by comparing bytes. Authors publish their counts as signed totals (deltas). Peers that receive the same
-/// deltas reach the same state, regardless of order or duplicates. Individually reported results (votes) are applied provisionally until the author's next
-/// delta arrives. This type is not thread-safe and belongs to one actor.
+/// deltas reach the same state, regardless of order or duplicates. This type is not thread-safe and belongs to one actor.
 /// </summary>
 /// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
 /// <remarks>
@@ -119,106 +80,19 @@ internal sealed class MatrixModel(string self = "")
     /// </summary>
     public ulong Record(string author, string capability, ReadOnlySpan<uint> terms, bool good)
     {
-        if (!IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums)
-        {
-            return 0;
-        }
-
-        var before = authorSums.Find(capability);
-        if (before.Outcomes == 0 && authorSums.IsFull)
-        {
-            if (string.CompareOrdinal(capability, authorSums.HighestId) > 0)
-            {
-                return 0;
-            }
-
-            Set(author, authorSums, authorSums.HighestId!, OutcomeSums.Empty, OutcomeSums.Empty);
-        }
-
-        var after = before.With(terms, good);
-        Set(author, authorSums, capability, after, authorSums.GetProven(capability));
-        return after.Outcomes;
+        var after = Find(author, capability).With(terms, good);
+        return TrySet(author, capability, after) ? after.Outcomes : 0;
     }
 
-    /// <summary>
-    /// Applies a signed vote, which reports one success or failure of a capability. Each author numbers its votes per capability, and a vote that is out of
-    /// sequence is skipped. A vote is also skipped if other data would have to be evicted to store it.
-    /// </summary>
-    public VoteResult Apply(string author, string capability, ulong ordinal, ReadOnlySpan<uint> terms, bool good)
-    {
-        var before = Find(author, capability);
-        if (ordinal <= before.Outcomes)
-        {
-            return VoteResult.Duplicate;
-        }
+    /// <summary>Merges an author's outcome counts for a capability. Returns false if the counts are not newer than the stored counts or do not fit.</summary>
+    public bool Merge(string author, string capability, OutcomeSums sums) => sums.CompareTo(Find(author, capability)) > 0 && TrySet(author, capability, sums);
 
-        if (ordinal > before.Outcomes + 1)
-        {
-            return VoteResult.OutOfOrder;
-        }
-
-        if (!IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums || (before.Outcomes == 0 && authorSums.IsFull))
-        {
-            return VoteResult.Refused;
-        }
-
-        Set(author, authorSums, capability, before.With(terms, good), authorSums.GetProven(capability));
-        return VoteResult.Applied;
-    }
-
-    /// <summary>Merges the signed outcome counts that an author published for a capability.</summary>
-    public SumsResult Merge(string author, string capability, OutcomeSums sums)
-    {
-        if (sums.Outcomes == 0 || !IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums)
-        {
-            return SumsResult.Refused;
-        }
-
-        var (before, order) = (authorSums.Find(capability), sums.CompareTo(authorSums.GetProven(capability)));
-        if (order <= 0)
-        {
-            return order == 0 ? SumsResult.Same : SumsResult.Refused;
-        }
-
-        if (before.Outcomes == 0 && authorSums.IsFull)
-        {
-            if (!authorSums.Displaces(capability))
-            {
-                return SumsResult.Refused;
-            }
-
-            Set(author, authorSums, authorSums.EvictionCandidate!, OutcomeSums.Empty, OutcomeSums.Empty);
-        }
-
-        // Keep votes that are ahead of the delta. If the outcome counts are equal, prefer the signed sums to sums built from votes.
-        var after = before.Outcomes > sums.Outcomes ? before : sums;
-        var same = after.CompareTo(before) == 0;
-        Set(author, authorSums, capability, after, sums);
-        return same ? SumsResult.Proven : SumsResult.Updated;
-    }
-
-    /// <summary>Restores persisted outcome counts after a restart.</summary>
-    /// <param name="author">The author's peer id.</param>
-    /// <param name="capability">The capability id.</param>
-    /// <param name="sums">The current sums.</param>
-    /// <param name="proven">The part of the sums that a delta proves, or empty sums if there is no such delta.</param>
-    public void Restore(string author, string capability, OutcomeSums sums, OutcomeSums proven)
-    {
-        if (IsAcceptable(author, capability) && GetOrCreateAuthor(author) is { } authorSums)
-        {
-            Set(author, authorSums, capability, sums, proven.CompareTo(sums) == 0 ? sums : proven);
-        }
-    }
-
-    /// <summary>
-    /// Evicts an author's success and failure counts for one tool or other capability. Capabilities for which the author has not yet signed any totals go
-    /// first. On a tie, the highest id is chosen.
-    /// </summary>
+    /// <summary>Evicts an author's success and failure counts for the capability with the highest id.</summary>
     public void EvictLast(string author)
     {
-        if (_authors.TryGetValue(author, out var authorSums) && authorSums.EvictionCandidate is { } last)
+        if (_authors.TryGetValue(author, out var authorSums) && authorSums.HighestId is { } last)
         {
-            Set(author, authorSums, last, OutcomeSums.Empty, OutcomeSums.Empty);
+            Set(author, authorSums, last, OutcomeSums.Empty);
         }
     }
 
@@ -237,7 +111,7 @@ internal sealed class MatrixModel(string self = "")
         using var bytes = new MemoryStream();
         foreach (var (author, authorSums) in _authors.Where(a => OutcomeSource.IsPublic(a.Key)).OrderBy(a => a.Key, StringComparer.Ordinal))
         {
-            new MatrixVote { Capability = author }.WriteDelimitedTo(bytes);
+            new StringValue { Value = author }.WriteDelimitedTo(bytes);
             foreach (var (capability, sums) in authorSums.Sums)
             {
                 sums.ToWire(capability).WriteDelimitedTo(bytes);
@@ -256,10 +130,31 @@ internal sealed class MatrixModel(string self = "")
         : IsFull && !IsSelf(author) ? null
         : new AuthorSums();
 
-    private void Set(string author, AuthorSums authorSums, string capability, OutcomeSums after, OutcomeSums proven)
+    private bool TrySet(string author, string capability, OutcomeSums sums)
+    {
+        if (!IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums)
+        {
+            return false;
+        }
+
+        if (authorSums.IsFull && authorSums.Find(capability).Outcomes == 0)
+        {
+            if (string.CompareOrdinal(capability, authorSums.HighestId) > 0)
+            {
+                return false;
+            }
+
+            EvictLast(author);
+        }
+
+        Set(author, authorSums, capability, sums);
+        return true;
+    }
+
+    private void Set(string author, AuthorSums authorSums, string capability, OutcomeSums after)
     {
         Size -= authorSums.Size;
-        var before = authorSums.Set(capability, after, proven);
+        var before = authorSums.Set(capability, after);
         Size += authorSums.Size;
         if (authorSums.Sums.Count > 0)
         {

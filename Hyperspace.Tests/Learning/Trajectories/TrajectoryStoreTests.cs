@@ -2,7 +2,6 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
@@ -31,9 +30,9 @@ public sealed class TrajectoryStoreTests : IDisposable
         await using var again = Open();
         var loaded = Assert.Single(await again.LoadAsync(Runs.TaskType, TrajectoryLimits.Default));
         Assert.Equal(run.Bytes.ToArray(), loaded.Bytes.ToArray());
-        var ids = (await again.GetIdsAsync(Runs.TaskType)).Advertised;
+        var ids = ReadIds(Runs.TaskType);
         Assert.Equal((1, true), (ids.Count, Has(ids, run)));
-        Assert.Equal(0, (await again.GetIdsAsync("other")).Advertised.Count);
+        Assert.Empty(ReadIds("other"));
         foreach (var file in Directory.GetFiles(_directory))
         {
             UnixFiles.AssertOwnerOnly(file);
@@ -71,7 +70,7 @@ public sealed class TrajectoryStoreTests : IDisposable
         Assert.Equal(RunWriteResult.AlreadyExists, await again.FinishAsync(Runs.TaskType, first.Id));
         Assert.Equal(second.Id, Assert.Single(await again.GetUnfinishedAsync(Runs.TaskType)).Envelope.Id);
         await again.KeepAsync(Runs.Sealed(1, 1.0, "one more", 100));
-        var ids = (await again.GetIdsAsync(Runs.TaskType)).Advertised;
+        var ids = ReadIds(Runs.TaskType);
         Assert.Equal((false, true), (Has(ids, first), Has(ids, second)));
     }
 
@@ -107,7 +106,7 @@ public sealed class TrajectoryStoreTests : IDisposable
         }
 
         await using var again = Open();
-        Assert.False(Has((await again.GetIdsAsync(Runs.TaskType)).Advertised, tried[^2]));
+        Assert.False(Has(ReadIds(Runs.TaskType), tried[^2]));
         Assert.Equal(new Attempts(40, 1), (await again.GetAttemptsAsync(Runs.TaskType)).Find(Runs.Stored(tried[0]).Goal));
         Assert.Null((await again.GetAttemptsAsync("other")).Find(Runs.Stored(tried[0]).Goal));
     }
@@ -165,7 +164,7 @@ public sealed class TrajectoryStoreTests : IDisposable
             await Task.WhenAll(Enumerable.Range(batch * 20, 20).Select(i => store.KeepAsync(Runs.Sealed(3, 1.0, $"flood {i}", i))));
         }
 
-        var ids = (await store.GetIdsAsync(Runs.TaskType)).Advertised;
+        var ids = ReadIds(Runs.TaskType);
         Assert.Equal((true, true), (Has(ids, own), Has(ids, other)));
         Assert.InRange(ids.Count, 20, 29);
     }
@@ -184,7 +183,7 @@ public sealed class TrajectoryStoreTests : IDisposable
             await store.KeepAsync(Runs.Sealed(author, 1.0, "best", author));
         }
 
-        var ids = (await store.GetIdsAsync(Runs.TaskType)).Advertised;
+        var ids = ReadIds(Runs.TaskType);
         Assert.Equal((4, false, true, true), (ids.Count, Has(ids, theirs[0]), Has(ids, theirs[1]), Has(ids, theirs[2])));
     }
 
@@ -198,49 +197,19 @@ public sealed class TrajectoryStoreTests : IDisposable
             await store.KeepAsync(Sealed("small", batch), "small");
         }
 
-        Assert.Equal(10, (await store.GetIdsAsync("small")).Advertised.Count);
-        Assert.InRange((await store.GetIdsAsync("large")).Advertised.Count, 40, 64);
+        Assert.Equal(10, ReadIds("small").Count);
+        Assert.InRange(ReadIds("large").Count, 40, 64);
 
         static SignedEnvelope Sealed(string taskType, int i) => Runs.Sealed(3, 0.5, $"goal {i}", i, taskType);
     }
 
     [Fact]
-    public async Task Local_runs_advertised_to_neighbors_are_capped_at_the_per_author_limit()
+    public async Task Only_the_newest_local_runs_are_listed_for_publication()
     {
-        await using var store = Open(new ExperienceLimits { MaxRecordsPerAuthor = 8 });
-        var runs = Enumerable.Range(0, 30).Select(i => Runs.Sealed(1, i / 30.0, $"goal {i}", i)).ToList();
-        await Task.WhenAll(runs.Select(run => store.KeepAsync(run)));
-        var ids = await store.GetIdsAsync(Runs.TaskType);
-        Assert.Equal((8, 30), (ids.Advertised.Count, ids.Known.Count));
-        Assert.All(runs.TakeLast(8), best => Assert.True(Has(ids.Advertised, best)));
-    }
-
-    [Fact]
-    public async Task Evicted_runs_are_not_requested_again()
-    {
-        // Simulates a neighbor with different limits or a different eviction threshold.
-        await using var store = Open(new ExperienceLimits { MaxRecordsPerTaskType = 16 });
-        var theirs = Enumerable.Range(0, 60).Select(i => Runs.Sealed(2 + (i % 5), i / 60.0, $"goal {i}", i)).ToList();
-        var comparison = Compare(await store.GetIdsAsync(Runs.TaskType));
-        Assert.Equal(theirs.Count, comparison.Count);
-        await Task.WhenAll(theirs.Select(run => store.KeepAsync(run)));
-        var ids = await store.GetIdsAsync(Runs.TaskType);
-        Assert.InRange(ids.Advertised.Count, 16, 17);
-        Assert.Empty(Compare(ids));
-
-        List<Google.Protobuf.ByteString> Compare(RunIds mine)
-        {
-            var (comparison, wanted) = (new SetReconciliation(Runs.TaskType, mine.Known), new List<Google.Protobuf.ByteString>());
-            while (comparison.NextRequest() is { } request)
-            {
-                wanted.AddRange(request.Want);
-                var reply = new Hyperspace.Contracts.Wire.SetSyncReply { LookedFor = (uint)request.Want.Count };
-                SetReconciliation.AddRanges(IdSet.Create(theirs.Select(run => Convert.FromHexString(run.Id))), request, reply);
-                comparison.Process(reply);
-            }
-
-            return wanted;
-        }
+        await using var store = Open();
+        var runs = Enumerable.Range(0, 30).Select(i => Runs.Sealed(1, 1.0, $"goal {i}", i)).ToList();
+        await Task.WhenAll(runs.Append(Runs.Sealed(2, 1.0, "theirs", 99)).Select(run => store.KeepAsync(run)));
+        Assert.Equal(runs.TakeLast(8).Select(run => run.Id).Order(), (await store.GetOwnPublicAsync(Runs.TaskType, 8)).Select(run => run.Id).Order());
     }
 
     [Fact]
@@ -256,7 +225,7 @@ public sealed class TrajectoryStoreTests : IDisposable
         Assert.Equal(RunWriteResult.Failed, await WithTimeout(store.KeepAsync(second)));
         Execute("ALTER TABLE away RENAME TO runs");
         Assert.Equal(RunWriteResult.Stored, await WithTimeout(store.KeepAsync(second)));
-        Assert.Equal(2, (await store.GetIdsAsync(Runs.TaskType)).Advertised.Count);
+        Assert.Equal(2, ReadIds(Runs.TaskType).Count);
 
         static Task<RunWriteResult> WithTimeout(Task<RunWriteResult> written) => written.WaitAsync(HangGuard.Timeout);
     }
@@ -287,7 +256,15 @@ public sealed class TrajectoryStoreTests : IDisposable
         return command.ExecuteScalar() as long? ?? 0;
     }
 
-    private static bool Has(IdSet ids, SignedEnvelope run) => ids.Contains(Convert.FromHexString(run.Id));
+    private List<string> ReadIds(string taskType)
+    {
+        using var file = ExperienceFile.OpenWrite(Path.Combine(_directory, ExperienceFile.FileName));
+        using var command = file.Command("SELECT lower(hex(id)) FROM runs JOIN task_types ON number = task_type WHERE name = $type", ("$type", taskType));
+        using var rows = command.ExecuteReader();
+        return [.. rows.Cast<System.Data.IDataRecord>().Select(row => row.GetString(0))];
+    }
+
+    private static bool Has(List<string> ids, SignedEnvelope run) => ids.Contains(run.Id);
 
     private TrajectoryStore Open(ExperienceLimits? limits = null) => new(_directory, Self, limits ?? new ExperienceLimits(), NullLogger.Instance);
 }

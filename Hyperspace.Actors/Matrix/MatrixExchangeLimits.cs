@@ -1,0 +1,35 @@
+namespace Hyperspace.Actors.Matrix;
+
+/// <summary>The limits on publishing and fetching public sums.</summary>
+internal static class MatrixExchangeLimits
+{
+    /// <summary>The maximum size of a public record with sums, in bytes.</summary>
+    public const int MaxRecordBytes = 16 * 1024;
+
+    /// <summary>The maximum number of authors whose sums an index peer stores for one capability.</summary>
+    public const int MaxRecordsPerCapability = 64;
+
+    /// <summary>The number of outcomes at which a record has the highest priority. Larger claims gain nothing, so they cannot evict earlier records.</summary>
+    public const int MaxPriorityOutcomes = 16;
+
+    /// <summary>The time for which outcomes are batched before their sums are published.</summary>
+    public static readonly TimeSpan PublishDelay = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>The daily budget for publishing sums, in bytes.</summary>
+    public const int PublishBytesPerDay = 3_000_000;
+
+    /// <summary>The number of most recently used capabilities whose sums are published again after a restart.</summary>
+    public const int RepublishedCapabilities = 8;
+
+    /// <summary>The number of a search's best hits whose sums are fetched.</summary>
+    public const int CandidatesPerSearch = 5;
+
+    /// <summary>The maximum size of the sums that one read returns for a capability, in bytes.</summary>
+    public const int MaxFetchBytes = 16 * 1024;
+
+    /// <summary>The daily budget for fetching sums, in bytes.</summary>
+    public const int FetchBytesPerDay = 5_000_000;
+
+    /// <summary>The maximum number of records that this peer stores as an index peer and has yet to merge. Further records are not merged.</summary>
+    public const int MaxQueuedRecords = 1_024;
+}

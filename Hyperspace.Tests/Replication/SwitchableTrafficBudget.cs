@@ -1,0 +1,9 @@
+using Hyperspace.Actors.Common;
+
+namespace Hyperspace.Tests.Replication;
+
+/// <summary>A traffic budget that a test can exhaust.</summary>
+internal sealed class SwitchableTrafficBudget : ITrafficBudget
+{
+    public bool IsExhausted { get; set; }
+}
