@@ -201,6 +201,8 @@ public class DiscoveryTests
     [Theory]
     [InlineData("weather-oslo", true)]
     [InlineData("weather forecast for oslo", true)]
+    [InlineData("show the met weather in oslo tomorrow morning before breakfast", true)]
+    [InlineData("met weather bergen", false)]
     [InlineData("weather-oslo-hourly", false)]
     [InlineData("translate a weather report into french", false)]
     [InlineData("", false)]

@@ -36,9 +36,10 @@ public class FollowListTests
         Enumerable.Range(0, 50).ToList().ForEach(_ => _list.OnConnected(CreatePeer(), isLimited: false, Now));
         _list.OnConnected(Friend, isLimited: false, Now);
         Assert.Equal(Friend, Assert.Single(_list.TakeDue(Now, isTrafficExhausted: true)).Peer);
-        Assert.Equal(DiscoveryLimits.MaxFollowedNeighbors, Complete(Now).Count);
+        Assert.Equal(DiscoveryLimits.MaxImmediateNeighbors, Complete(Now).Count);
+        Assert.Equal(DiscoveryLimits.MaxFollowedNeighbors - DiscoveryLimits.MaxImmediateNeighbors, Complete(Now.AddMinutes(1)).Count);
         Assert.Empty(Complete(Now.AddHours(1)));
-        Assert.Equal(DiscoveryLimits.MaxFollowedNeighbors, Complete(Now + DiscoveryLimits.FollowInterval).Count);
+        Assert.Equal(DiscoveryLimits.MaxFollowedNeighbors, Complete(Now.AddMinutes(1) + DiscoveryLimits.FollowInterval).Count);
     }
 
     [Fact]

@@ -16,8 +16,11 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
 {
     private const double ExactTagScore = 0.95;
 
-    /// <summary>The number of query words that a perfect match needs. Even a long query has only a few key terms.</summary>
-    public const int DistinctiveWordCount = 3;
+    // A good match has the exact name, an exact tag, or half the weight of the query's most distinctive words.
+    private const double GoodMatchScore = 0.5;
+
+    // Even a long query has only a few key terms.
+    private const int DistinctiveWordCount = 3;
 
     // Virtual tools that match no word. They keep a word rare when only a few tools are known.
     private const int SmoothingToolCount = 8;
@@ -84,6 +87,17 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
 
         return ranked.Select(r => r.Tool);
     }
+
+    /// <summary>
+    /// Returns whether a ranked tool fits the query so well that a search need not wait for the network. The score alone is not enough: it is high for
+    /// "search gitlab issues" if the query is "search github issues", and low for the right tool if a long query has many words that no tool matches.
+    /// </summary>
+    public bool Fits(DiscoveredTool tool) =>
+        (tool.Score >= GoodMatchScore && MatchesKeyTerms(GetWordMatches(tool.Definition)))
+        || (_words.Count > DistinctiveWordCount && MatchesKeyTerms(_words.Match(tool.Definition.Name, tool.Definition.Capabilities, "")));
+
+    /// <summary>Returns whether the scores of a query's words include a match for every word, or for three words of a longer query.</summary>
+    public static bool MatchesKeyTerms(double[] wordMatches) => wordMatches.Count(match => match > 0) >= Math.Min(wordMatches.Length, DistinctiveWordCount);
 
     /// <summary>Splits a query into lowercase words.</summary>
     public static IReadOnlyList<string> GetWords(string? query) => [.. DocumentText.Tokenize(query ?? "").Select(w => w.ToLowerInvariant())];

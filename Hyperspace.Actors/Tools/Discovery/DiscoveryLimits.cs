@@ -54,6 +54,9 @@ internal static class DiscoveryLimits
     /// <summary>The maximum number of strangers that this peer follows only because they are connected.</summary>
     public const int MaxFollowedNeighbors = 32;
 
+    /// <summary>The number of followed neighbors from which a further stranger is followed only after it has been connected for a minute.</summary>
+    public const int MaxImmediateNeighbors = 12;
+
     /// <summary>The maximum number of bytes per day for following strangers that are only connected.</summary>
     public const int NeighborBytesPerDay = 2_000_000;
 

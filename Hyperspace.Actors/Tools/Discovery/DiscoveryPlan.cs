@@ -44,9 +44,6 @@ internal sealed class DiscoveryPlan
         _ranking = new DiscoveredToolRanker(command.Query, command.Capabilities);
     }
 
-    /// <summary>The score of a good match, which has the exact name, an exact tag, or half the weight of the query's most distinctive words.</summary>
-    public const double GoodMatchScore = 0.5;
-
     /// <summary>Whether the search matches every known tool, because the request specifies no query words and no capability tags.</summary>
     private bool MatchesAll => DiscoveredToolRanker.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
@@ -63,7 +60,7 @@ internal sealed class DiscoveryPlan
             : matches.Any(tool =>
                 isIdentifier
                     ? tool.Definition.Capabilities.Append(tool.Definition.Name).Any(name => name.EndsWith(query, StringComparison.OrdinalIgnoreCase))
-                    : tool.Score >= GoodMatchScore
+                    : _ranking.Fits(tool)
             );
     }
 

@@ -46,6 +46,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
         if (!(isLimited && entry.IsConnected))
         {
             entry.Restart();
+            entry.ConnectedAt = now;
         }
 
         (entry.IsConnected, entry.LimitedAt) = (true, isLimited ? now : null);
@@ -125,7 +126,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
             entry.Priority =
                 priority == FollowPriority.Neighbor && (entry.UsedAt is not null || entry.LimitedAt is not null) ? FollowPriority.Preferred : priority;
             var isNeighbor = entry.Priority == FollowPriority.Neighbor;
-            var isRefused = isNeighbor && (isTrafficExhausted || (!entry.IsFollowed && neighbors >= DiscoveryLimits.MaxFollowedNeighbors));
+            var isRefused = isNeighbor && (isTrafficExhausted || (!entry.IsFollowed && neighbors >= GetMaxNeighbors(entry, now)));
             if (isRefused || GetAllowance(entry)?.Covers(RequestBytes, now) == false)
             {
                 continue;
@@ -163,6 +164,10 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
         }
     }
 
+    // In a large network, most new connections belong to an index lookup and close within a minute.
+    private static int GetMaxNeighbors(Entry entry, DateTimeOffset now) =>
+        now - entry.ConnectedAt < TimeSpan.FromMinutes(1) ? DiscoveryLimits.MaxImmediateNeighbors : DiscoveryLimits.MaxFollowedNeighbors;
+
     private DailyAllowance? GetAllowance(Entry entry) =>
         entry.Priority switch
         {
@@ -185,6 +190,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     private sealed class Entry
     {
         public bool IsConnected { get; set; }
+
+        public DateTimeOffset ConnectedAt { get; set; }
 
         public DateTimeOffset? LimitedAt { get; set; }
 

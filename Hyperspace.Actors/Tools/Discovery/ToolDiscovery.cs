@@ -128,8 +128,10 @@ internal sealed class ToolDiscovery(
     public async Task<ProvidersLoaded> LoadAsync(ToolCommands.LoadProviders command, CancellationToken cancellationToken)
     {
         var (terms, words) = (DiscoveryTerms.ForQuery(command.Query, []), new QueryRelevance(command.Query));
-        var enough = DiscoveryPlan.GoodMatchScore * Math.Min(words.Count, DiscoveredToolRanker.DistinctiveWordCount);
-        if (providers.IsRecent(terms) || command.Known.Any(known => words.Match(known.Name, known.Tags, known.Description).Sum() >= enough))
+        if (
+            providers.IsRecent(terms)
+            || command.Known.Any(known => DiscoveredToolRanker.MatchesKeyTerms(words.Match(known.Name, known.Tags, known.Description)))
+        )
         {
             providers.Refresh(terms);
             return new ProvidersLoaded(HasChanged: false);
