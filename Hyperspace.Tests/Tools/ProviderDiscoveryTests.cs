@@ -134,7 +134,7 @@ public sealed class ProviderDiscoveryTests
         _index.Available = network.Task;
         Assert.Single(await SearchAsync("weather"));
         network.SetResult();
-        await Eventually.TrueAsync(() => _store.LiveRecords.Count() == 2);
+        await Eventually.TrueAsync(() => _store.LiveRecords.Count(record => record.Tools.Count > 0) == 2);
     }
 
     [Fact]
