@@ -32,7 +32,7 @@ internal interface IIndex
     const int MaxSearchTerms = 16;
 
     /// <summary>
-    /// Stores a record on its index peers in the background. The write is retried until it succeeds and repeated daily, until the record expires or is
+    /// Stores a record on its index peers in the background. The write is retried until it succeeds and repeated daily or less, until the record expires or is
     /// replaced. Publications are held in memory, so publish again after a restart. Each one can cost several connections: batch frequent changes.
     /// </summary>
     /// <exception cref="ArgumentException">No <see cref="IndexKind"/> accepts the record.</exception>

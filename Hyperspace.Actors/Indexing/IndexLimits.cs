@@ -48,6 +48,9 @@ internal static class IndexLimits
     /// <summary>The maximum number of own records that are republished. The oldest is dropped first.</summary>
     public const int MaxPublications = 2048;
 
+    /// <summary>The average number of own records of one type that are written again per interval. With more records, the interval is longer.</summary>
+    public const int MaxRepublishedPerType = 8;
+
     /// <summary>The timeout of one request.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 

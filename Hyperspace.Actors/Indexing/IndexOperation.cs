@@ -53,10 +53,16 @@ internal sealed class FindOperation(IndexNode node, IndexKey key, int count)
 /// <summary>Reads the records under some keys.</summary>
 internal sealed class GetOperation : IndexOperation
 {
+    // ByteString hashes every byte, which is slow for large records.
+    private static readonly EqualityComparer<ByteString> EnvelopeComparer = EqualityComparer<ByteString>.Create(
+        (a, b) => a!.Span.SequenceEqual(b!.Span),
+        bytes => bytes.Length
+    );
+
     private readonly IndexNode _node;
     private readonly IndexQuery _query;
     private readonly HashSet<ulong> _known;
-    private readonly HashSet<ByteString> _received = [];
+    private readonly HashSet<ByteString> _received = new(EnvelopeComparer);
     private readonly List<IndexEntry> _entries;
 
     public GetOperation(IndexNode node, IndexQuery query, DateTimeOffset now)

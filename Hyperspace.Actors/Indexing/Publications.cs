@@ -55,6 +55,7 @@ internal sealed class Publications(IndexNode node)
         var peers = node.GetClosest(default, IndexLimits.Replicas);
         var isSmall = peers.Count(peer => peer.IsServer) < IndexLimits.Replicas;
         var interval = isSmall ? IndexLimits.SmallNetworkRepublishInterval : IndexLimits.RepublishInterval;
+        var counts = _records.Values.CountBy(record => record.Entry.Envelope.Type).ToDictionary();
         foreach (var entry in write.Entries)
         {
             if (_records.GetValueOrDefault(entry.Identity) is { } record && record.Entry == entry)
@@ -65,7 +66,7 @@ internal sealed class Publications(IndexNode node)
                 record.Replicas = !isSmall && record.Replicas > 0 ? Math.Max(record.Replicas, IndexLimits.MinServers) : record.Replicas;
                 record.Failures = record.Replicas < Math.Min(peers.Count, IndexLimits.MinServers) ? Math.Min(record.Failures + 1, 8) : 0;
                 record.RetryAt = record.Failures == 0 ? now : now + TimeSpan.FromSeconds(Math.Pow(4, record.Failures - 1));
-                record.RepublishAt = now + interval;
+                record.RepublishAt = now + (interval * Math.Max(1, counts[entry.Envelope.Type] / (double)IndexLimits.MaxRepublishedPerType));
             }
         }
     }

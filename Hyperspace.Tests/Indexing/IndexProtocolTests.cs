@@ -176,6 +176,21 @@ public class IndexProtocolTests
     }
 
     [Fact]
+    public void Republish_interval_grows_with_the_number_of_records_of_a_type()
+    {
+        using var network = new IndexNetwork(12, 1);
+        var author = network.Peers[^1];
+        for (var key = 0u; key < 3 * IndexLimits.MaxRepublishedPerType / 2; key++)
+        {
+            author.Publications.Add(network.Create(author, key));
+        }
+
+        network.WriteDue(author);
+
+        Assert.Equal(network.Now + (IndexLimits.RepublishInterval * 1.5), author.Publications.GetNextDue(network.Now));
+    }
+
+    [Fact]
     public void Failed_write_is_retried_with_backoff()
     {
         using var network = new IndexNetwork(1, 1);
