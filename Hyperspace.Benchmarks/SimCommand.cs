@@ -15,6 +15,7 @@ internal static class SimCommand
             CreateGossipCommand(json),
             CreateSoakCommand(json),
             SimDhtCommand.Create(json),
+            SimNetworkCommand.Create(json),
         };
 
     private static Command CreateGossipCommand(Option<bool> json)
