@@ -56,8 +56,9 @@ internal sealed class IdlePart(TimeSpan window) : IDistancePart
             searches.Add([.. received.Select(bytes => Math.Max(0, bytes - (bytesPerSecond * SearchWindow.TotalSeconds)) / 1e3)]);
         }
 
-        trial.Record(Bystander, searches.Average(received => Comparison.Median(received)));
-        trial.Record(Busiest, searches.Average(received => received.Max()));
+        // The median ignores a search that coincides with a periodic timer.
+        trial.Record(Bystander, Comparison.Median(searches.Select(received => Comparison.Median(received))));
+        trial.Record(Busiest, Comparison.Median(searches.Select(received => received.Max())));
     }
 
     /// <summary>Returns the IP bytes that each peer receives while an action runs.</summary>
