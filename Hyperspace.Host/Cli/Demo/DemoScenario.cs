@@ -34,7 +34,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
 
     private static readonly Question[] QuestionsOfA =
     [
-        new("Under which DHT key does a peer put its capability record?", "/hyperspace/peer/"),
+        new("Which RPC notifies a follower when the capability record of a provider changes?", "capabilities.changed"),
         new("How does a peer prove that a wallet belongs to it?", "binding"),
     ];
 
