@@ -58,6 +58,7 @@ public static class PeerExtensions
             services.AddSingleton(_ => new TextEmbedder(model));
         }
 
+        services.AddMemoryRecords();
         services.AddChains();
         services.AddCircles();
         services.AddTrust();
@@ -74,7 +75,7 @@ public static class PeerExtensions
             [Topics.CapabilitiesPrefix] = CapabilityDigests.Topic.CreateValidator(time),
             [Topics.TrajectoriesPrefix] = TrajectoryTopicValidator.Topic.CreateValidator(time),
             [Topics.Reputation] = Ratings.Topic.CreateValidator(time),
-            [Topics.Memory] = ReplicaAnnouncements.Topic.CreateValidator(time),
+            [Topics.Memory] = RingRecords.Topic.CreateValidator(time),
             [Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time),
             [Topics.Settlements] = SettlementRecords.Topic.CreateValidator(time),
         });

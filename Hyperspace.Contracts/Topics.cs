@@ -18,9 +18,7 @@ public static class Topics
     /// <summary>The prefix of the reputation topics. It is not a topic itself.</summary>
     public const string Reputation = "hyperspace/reputation";
 
-    /// <summary>
-    /// The topic on which each peer announces the partitions (vnodes) of the distributed memory that it hosts, with a summary of their content.
-    /// </summary>
+    /// <summary>The parent of the topics on which authors announce changes of their rings to the peers that store their public notes.</summary>
     public const string Memory = "hyperspace/crdt/sync/memory";
 
     /// <summary>The prefix of the topics on which tasks are offered.</summary>
@@ -31,6 +29,9 @@ public static class Topics
 
     /// <summary>Returns the capability topic of a peer.</summary>
     public static string CapabilitiesFor(string peerId) => CapabilitiesPrefix + peerId;
+
+    /// <summary>Returns the topic for changes of an author's ring.</summary>
+    public static string MemoryFor(string author) => $"{Memory}/{author}";
 
     /// <summary>Returns the trajectory topic of a task type.</summary>
     public static string Trajectories(string taskType) => TrajectoriesPrefix + taskType;
@@ -87,8 +88,11 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>MemoryReplace</c> payload.</summary>
     public const string MemoryReplace = "hyperspace.memory-replace";
 
-    /// <summary>The envelope type for a <c>MemoryHolder</c> payload.</summary>
-    public const string MemoryHolder = "hyperspace.memory-holder";
+    /// <summary>The envelope type for a <c>MemoryRing</c> payload.</summary>
+    public const string MemoryRing = "hyperspace.memory-ring";
+
+    /// <summary>The envelope type for a <c>MemoryTerms</c> payload.</summary>
+    public const string MemoryTerms = "hyperspace.memory-terms";
 
     /// <summary>The envelope type for a <c>CircleEntry</c> payload.</summary>
     public const string CircleEntry = "hyperspace.circle-entry";
@@ -181,23 +185,17 @@ public static class RpcMethods
     /// <summary>Checks which memory records a replica is missing. Unary: <c>MemoryMissingRequest</c> → <c>MemoryMissingReply</c>.</summary>
     public const string MemoryMissing = "memory.missing";
 
-    /// <summary>
-    /// Synchronizes one partition (vnode) of the distributed memory. The request's set name holds the partition number. Unary: <c>SetSyncRequest</c> →
-    /// <c>SetSyncReply</c>.
-    /// </summary>
-    public const string MemorySync = "memory.sync";
+    /// <summary>Returns the fingerprints of an author's records on a replica. Unary: <c>MemoryDigestRequest</c> → <c>MemoryDigestReply</c>.</summary>
+    public const string MemoryDigest = "memory.digest";
+
+    /// <summary>Returns one memory record. Unary: <c>MemoryGetRequest</c> → <c>MemoryGetReply</c>.</summary>
+    public const string MemoryGet = "memory.get";
 
     /// <summary>Returns the caller's own memory records. Unary: <c>MemoryOwnRequest</c> → <c>MemoryOwnReply</c>.</summary>
     public const string MemoryOwn = "memory.own";
 
     /// <summary>Searches a replica's notes. Unary: <c>MemoryRecallRequest</c> → <c>MemoryRecallReply</c>.</summary>
     public const string MemoryRecall = "memory.recall";
-
-    /// <summary>
-    /// Returns the signed announcement in which the called peer states that it stores part of the distributed memory. Unary: empty → <c>Envelope</c> that
-    /// contains a <c>MemoryHolder</c>.
-    /// </summary>
-    public const string MemoryHolder = "memory.holder";
 
     /// <summary>Bids on an offered task. Unary: <c>TaskBid</c> → empty.</summary>
     public const string TaskBid = "task.bid";

@@ -10,8 +10,8 @@ public sealed record MemoryOptions
     public bool IsReplicaPeer { get; init; } = true;
 
     /// <summary>
-    /// The maximum time that a peer may be offline before its partitions of the distributed memory are reassigned to other peers. If the value is too short,
-    /// partitions move every time a laptop sleeps.
+    /// The maximum time that a neighbor may be offline before it is replaced in this peer's ring. If the value is too short,
+    /// notes move every time a laptop sleeps.
     /// </summary>
     public TimeSpan MaxAbsence { get; init; } = TimeSpan.FromMinutes(15);
 
@@ -26,6 +26,9 @@ public sealed record MemoryOptions
     /// <summary>The disk space for the notes of all strangers together, in bytes. If null, <c>StrangerLimits.MaxNoteBytes</c> applies.</summary>
     public long? MaxStrangerBytes { get; init; }
 
-    /// <summary>The minimum interval at which this peer announces which memory partitions it stores. The interval is longer in a large network.</summary>
-    public TimeSpan AnnounceInterval { get; init; } = TimeSpan.FromSeconds(10);
+    /// <summary>The minimum interval between two repairs of this peer's replicas after a failed write or a change of its ring.</summary>
+    public TimeSpan RepairInterval { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The interval at which a peer that has notes looks up its ring and checks the replicas, even if nothing has changed.</summary>
+    public TimeSpan CheckInterval { get; init; } = TimeSpan.FromHours(1);
 }

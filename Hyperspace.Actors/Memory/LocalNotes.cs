@@ -30,7 +30,7 @@ internal sealed class LocalNotes
     private readonly string _localPeerId;
     private readonly MemorySet _private;
     private readonly MemorySet _shared;
-    private readonly Dictionary<int, Dictionary<string, RecordRoute>> _vnodes = [];
+    private readonly Dictionary<int, Dictionary<string, RecordInfo>> _vnodes = [];
 
     /// <param name="identity">The identity that signs the notes.</param>
     /// <param name="clock">The clock for note timestamps.</param>
@@ -54,14 +54,15 @@ internal sealed class LocalNotes
     /// <summary>Whether any private note can be decrypted with the current key.</summary>
     public bool HasPrivate => _private.Notes.Any(note => note.IsReadable);
 
-    /// <summary>The vnodes (partitions of the distributed memory) that contain this peer's records.</summary>
-    public IReadOnlyCollection<int> Vnodes => _vnodes.Keys;
+    /// <summary>Whether any record is placed on other peers by vnode. Circle records are not.</summary>
+    public bool HasPlacedRecords => _vnodes.Values.Any(records => records.Count > 0);
 
     /// <summary>The readable notes, in no particular order.</summary>
     public IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
 
-    /// <summary>Returns the route of each of this peer's records in a partition (vnode), by record id. Circle records are in no partition.</summary>
-    public IReadOnlyDictionary<string, RecordRoute> GetRoutes(int vnode) => _vnodes.GetValueOrDefault(vnode) ?? [];
+    /// <summary>Returns a snapshot of the records that are placed on other peers, by vnode.</summary>
+    public IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> GetPlacedRecords() =>
+        _vnodes.ToDictionary(vnode => vnode.Key, vnode => (IReadOnlyList<RecordInfo>)[.. vnode.Value.Values]);
 
     /// <summary>Returns a note and, if it was replaced, the id of the newer note. Returns null if the note does not exist.</summary>
     public (NoteInfo Note, string? ReplacedBy)? Find(string id) =>
@@ -215,7 +216,10 @@ internal sealed class LocalNotes
                 added.Add(record.Envelope);
                 if (record.Route != RecordRoute.Circle)
                 {
-                    (_vnodes.TryGetValue(record.Scope.Vnode, out var routes) ? routes : _vnodes[record.Scope.Vnode] = []).Add(record.Id, record.Route);
+                    (_vnodes.TryGetValue(record.Scope.Vnode, out var placed) ? placed : _vnodes[record.Scope.Vnode] = []).Add(
+                        record.Id,
+                        RecordInfo.From(record)
+                    );
                 }
             }
 
@@ -226,10 +230,7 @@ internal sealed class LocalNotes
             }
         }
 
-        return new MemoryChange(null, added, [.. removed.Select(note => note.Id)])
-        {
-            RemovedByVnode = removed.ToLookup(note => note.Scope.Vnode, note => note.Id),
-        };
+        return new MemoryChange(null, added, [.. removed.Select(note => note.Id)]);
     }
 
     private Refusal? Validate(MemoryCommands.Store command, DateTimeOffset now)

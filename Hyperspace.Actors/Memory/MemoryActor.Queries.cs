@@ -31,8 +31,8 @@ internal sealed partial class MemoryActor
         Receive<FetchCompleted>(OnFetchCompleted);
         Receive<MemoryCommands.GetStatus>(_ =>
         {
-            var held = Enumerable.Range(0, MemoryLimits.VnodeCount).Select(_services.LocalReplicas.CountRecords).Where(count => count > 0).ToList();
-            Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(), held.Count, _services.Current.Value.Ring.Members.Count));
+            var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
+            Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(), held.Count, _services.Ring.Refresh().Ring.Members.Count));
         });
     }
 
@@ -208,25 +208,7 @@ internal sealed partial class MemoryActor
             return;
         }
 
-        FetchAsync(vnode, id).PipeTo(_self, Sender, success: record => new FetchCompleted(record));
-    }
-
-    private async Task<ItemRecord?> FetchAsync(int vnode, string id)
-    {
-        var trusted = _replicator.GetReplicationTargets(vnode, RecordRoute.Legacy).Line;
-        foreach (var peer in _replicator.GetReplicationTargets(vnode, RecordRoute.Ring).Line.Union(trusted))
-        {
-            if (
-                await _replicaClient.FindAsync(peer, vnode, id, _stopping.Token).ConfigureAwait(false) is { } bytes
-                && MemoryRecord.Open(bytes, out _) is ItemRecord found
-                && found.Id == id
-            )
-            {
-                return found;
-            }
-        }
-
-        return _services.Store.Find(vnode, [id]) is [var held] ? MemoryRecord.Read(held, out _) as ItemRecord : null;
+        _network.FindAsync(vnode, id, _stopping.Token).PipeTo(_self, Sender, success: record => new FetchCompleted(record));
     }
 
     private void OnFetchCompleted(FetchCompleted fetch) =>

@@ -1,87 +1,184 @@
 using Akka.Actor;
+using Akka.Event;
+using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Transport;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>
-/// Sends this peer's notes to the peers that should store a copy but are missing it. This is needed after replication fails, or after the replicas are
-/// reassigned to different peers.
-/// </summary>
+/// <summary>Maintains this peer's ring: repairs the replicas, and publishes the ring record and the term lists. A peer without notes sends nothing.</summary>
 internal sealed partial class MemoryActor
 {
-    private const int RetryIntervals = 3;
-    private static readonly TimeSpan ExpiryInterval = TimeSpan.FromHours(1);
+    // The number of repair intervals for which changes of public notes are batched.
+    private const int PublishIntervals = 6;
 
     private readonly ReplicaRepairScheduler _repairs;
+    private readonly ReplicaRepair _repair;
+    private readonly RingPublisher _publisher;
+    private IDisposable? _observation;
+    private ReplicaPlacement? _placement;
+    private PlacementRing? _repairedRing;
+    private bool _hasUnpublishedChanges;
+    private DateTimeOffset _nextPublication;
     private DateTimeOffset _nextExpiry;
+
+    private void StartMaintenance()
+    {
+        _observation = _services.Network.Observe(new NeighborObserver(_self));
+        ScheduleMaintenance();
+    }
 
     private void RegisterRepairHandlers()
     {
         Receive<Replicated>(replicated =>
-            _repairs.RecordReplication(replicated.Vnode, replicated.Replicas, replicated.IsComplete, _notes.GetRoutes(replicated.Vnode).Count == 1)
-        );
-        Receive<RepairDue>(_ =>
         {
-            ScheduleRepair();
-            RunHourlyMaintenance();
-            RepairNext();
+            if (!replicated.IsComplete)
+            {
+                _repairs.Request();
+            }
+        });
+        Receive<NeighborChanged>(neighbor =>
+        {
+            // A replica that reconnects may have missed or lost records.
+            var placement = _services.Ring.Refresh();
+            if (neighbor.IsNewConnection && placement.Ring.Members.Concat(placement.Trusted.Members).Contains(neighbor.Peer))
+            {
+                _repairs.Request();
+            }
+        });
+        Receive<MaintenanceDue>(_ =>
+        {
+            ScheduleMaintenance();
+            var now = _services.Time.GetUtcNow();
+            ExpireNotes(now);
+            Repair(now);
+            Publish(now);
         });
         Receive<RepairCompleted>(completed =>
         {
-            _repairs.End(completed.Attempt, completed.IsComplete, _services.Time.GetUtcNow());
-            RepairNext();
+            _repairs.End(completed.IsComplete, _services.Time.GetUtcNow());
+            (_placement, _repairedRing, _hasUnpublishedChanges) = (completed.Placement, completed.Placement.Ring, true);
         });
+        Receive<MaintenanceFailed>(failed => _log.Warning(failed.Cause, "Failed to maintain the replicas of this peer's notes; retrying later"));
+        Receive<RepairFailed>(failed =>
+        {
+            _repairs.End(isComplete: false, _services.Time.GetUtcNow());
+            Self.Tell(new MaintenanceFailed(failed.Cause));
+        });
+        Receive<Akka.Done>(_ => { });
+        Receive<GossipPublished>(_ => { });
+        Receive<Refusal>(refusal => _log.Info("Failed to announce this peer's ring: {0}", refusal.Message));
     }
 
-    private void RepairNext()
+    private void ExpireNotes(DateTimeOffset now)
     {
-        if (_repairs.Begin(_notes.Vnodes, _replicator.GetReplicaSetKey, _services.Time.GetUtcNow()) is { } attempt)
+        if (now >= _nextExpiry)
         {
-            RepairAsync(attempt.Vnode, _notes.GetRoutes(attempt.Vnode).ToLookup(record => record.Value, record => record.Key))
-                .PipeTo(_self, success: isComplete => new RepairCompleted(attempt, isComplete), failure: _ => new RepairCompleted(attempt, IsComplete: false));
-        }
-    }
-
-    private void RunHourlyMaintenance()
-    {
-        if (_services.Time.GetUtcNow() is var now && now >= _nextExpiry)
-        {
-            _nextExpiry = now + ExpiryInterval;
-            _repairs.CheckAll();
-            var change = _notes.Expire(now);
-            if (change.Removed.Count > 0)
+            _nextExpiry = now + _services.Options.CheckInterval;
+            if (_notes.Expire(now) is { Removed.Count: > 0 } change)
             {
                 _services.Store.WriteAsync(change).PipeTo(ActorRefs.Nobody, failure: HandleWriteFailure);
             }
         }
     }
 
-    private async Task<bool> RepairAsync(int vnode, ILookup<RecordRoute, string> idsByRoute)
+    private void Repair(DateTimeOffset now)
     {
-        var isComplete = true;
-        foreach (var ids in idsByRoute)
+        if (_services.Ring.Refresh() is var placement && placement != _placement)
         {
-            if (BelongsInLocalReplica(vnode, ids.Key))
-            {
-                var records = _services.Store.Find(null, [.. ids]).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
-                isComplete &= await StoreInLocalReplicaAsync(vnode, [.. records]).ConfigureAwait(false);
-            }
-
-            isComplete &= (await _replicator.RepairAsync(vnode, ids.Key, [.. ids], _stopping.Token).ConfigureAwait(false)).IsComplete;
+            _repairs.Request(resetBackoff: placement.Trusted != _placement?.Trusted);
+            _placement = placement;
         }
 
-        return isComplete;
+        if (_notes.HasPlacedRecords && _repairs.TryBegin(now))
+        {
+            var (records, token) = (_notes.GetPlacedRecords(), _stopping.Token);
+            Task.Run(() => RepairAsync(records, token), token).PipeTo(_self, failure: e => new RepairFailed(e));
+        }
     }
 
-    private void ScheduleRepair() =>
-        Timers.StartSingleTimer(nameof(RepairDue), RepairDue.Instance, _services.Options.AnnounceInterval * (0.5 + _services.Random.NextDouble()));
-
-    private sealed record Replicated(int Vnode, string Replicas, bool IsComplete);
-
-    private sealed record RepairCompleted(RepairAttempt Attempt, bool IsComplete);
-
-    private sealed record RepairDue
+    private async Task<RepairCompleted> RepairAsync(IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> records, CancellationToken cancellationToken)
     {
-        public static RepairDue Instance { get; } = new();
+        // Repeated failures must not repeat the lookup, but each periodic check needs a new one.
+        await _services.Ring.LookUpAsync(_services.Options.CheckInterval / 2, cancellationToken).ConfigureAwait(false);
+        var (placement, isComplete) = (_services.Ring.Placement, true);
+        foreach (var (vnode, all) in records)
+        {
+            var held = _services.LocalReplicas.Find(vnode);
+            var routes = all.Select(record => record.Route).Distinct().Where(route => BelongsInLocalReplica(vnode, route)).ToList();
+            List<string> missing = [.. all.Where(record => routes.Contains(record.Route) && held?.Contains(record.Id) != true).Select(record => record.Id)];
+            if (missing.Count > 0)
+            {
+                var found = _services.Store.Find(null, missing).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
+                isComplete &= await StoreInLocalReplicaAsync(vnode, [.. found]).ConfigureAwait(false);
+            }
+        }
+
+        isComplete &= await _repair
+            .RunAsync(
+                _services.LocalPeerId,
+                records,
+                GetPossibleReplicas(placement),
+                (vnode, route) => _replicator.GetTargets(placement, vnode, route),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new RepairCompleted(placement, isComplete);
+    }
+
+    /// <summary>Returns the peers that should have this peer's records, and the neighbors, which may have some from an earlier ring.</summary>
+    private IEnumerable<PeerId> GetPossibleReplicas(ReplicaPlacement placement) =>
+        placement.Ring.Members.Concat(placement.Trusted.Members).Concat(_services.Ring.GetNeighbors());
+
+    // Readers are pointed only to a ring that has received the notes.
+    private void Publish(DateTimeOffset now)
+    {
+        if (!_hasUnpublishedChanges || now < _nextPublication || _repairedRing is not { } ring)
+        {
+            return;
+        }
+
+        (_hasUnpublishedChanges, _nextPublication) = (false, now + (PublishIntervals * _services.Options.RepairInterval));
+        var ids = _notes.GetNewest(NoteFilter.All, now).Where(note => note.IsPublished).Take(MemoryLimits.MaxIndexedNotes).Select(note => note.Id).ToList();
+        Task.Run(() =>
+            {
+                var notes = _services.Store.Find(null, ids).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<ItemRecord>();
+                if (_publisher.Publish(ring, [.. notes.Select(note => note.Item.Open.Text)], now) is { } record)
+                {
+                    _services.Gossip.Tell(new GossipCommands.Publish(Topics.MemoryFor(_services.LocalPeerId.ToString()), record.Bytes.ToArray()), _self);
+                }
+
+                return Akka.Done.Instance;
+            })
+            .PipeTo(_self, failure: e => new MaintenanceFailed(e));
+    }
+
+    private void ScheduleMaintenance() =>
+        Timers.StartSingleTimer(nameof(MaintenanceDue), MaintenanceDue.Instance, _services.Options.RepairInterval * (0.5 + _services.Random.NextDouble()));
+
+    private sealed record Replicated(bool IsComplete);
+
+    private sealed record NeighborChanged(PeerId Peer, bool IsNewConnection);
+
+    private sealed record RepairCompleted(ReplicaPlacement Placement, bool IsComplete);
+
+    private sealed record RepairFailed(Exception Cause);
+
+    private sealed record MaintenanceFailed(Exception Cause);
+
+    private sealed record MaintenanceDue
+    {
+        public static MaintenanceDue Instance { get; } = new();
+    }
+
+    private sealed class NeighborObserver(IActorRef actor) : ISwitchObserver
+    {
+        public void PeerIdentified(PeerRecord peer) => actor.Tell(new NeighborChanged(peer.Peer, IsNewConnection: true));
+
+        public void PeerUpdated(PeerRecord peer) => actor.Tell(new NeighborChanged(peer.Peer, IsNewConnection: false));
+
+        public void PeerDisconnected(PeerId peer) { }
     }
 }

@@ -19,10 +19,12 @@ namespace Hyperspace.Actors.Memory;
 /// </summary>
 internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
 {
+    // A deletion waits this long for the peers beyond the write quorum. Replica repair reaches them later.
+    private static readonly TimeSpan DeletionTimeout = TimeSpan.FromSeconds(1);
+
     private readonly MemoryServices _services;
     private readonly IActorRef _replicaHost;
     private readonly IActorRef _self;
-    private readonly ReplicaClient _replicaClient;
     private readonly RecordReplicator _replicator;
     private readonly NetworkRecall _network;
     private readonly CancellationTokenSource _stopping = new();
@@ -36,10 +38,11 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     /// <param name="replicaHost">The actor that hosts this peer's vnode replicas.</param>
     public MemoryActor(MemoryServices services, IActorRef replicaHost)
     {
-        (_services, _replicaHost, _self, _replicaClient) = (services, replicaHost, Self, new ReplicaClient(services.Rpc));
-        (_replicator, _network) = (new RecordReplicator(services, _replicaClient), new NetworkRecall(services, _replicaClient));
+        (_services, _replicaHost, _self) = (services, replicaHost, Self);
+        (_replicator, _network, _repair) = (new RecordReplicator(services), new NetworkRecall(services), new ReplicaRepair(services));
+        _publisher = new RingPublisher(services.Identity, services.Clock, services.Index, services.Tokenizer);
         _circleNotes = new CircleNotes(services.Tokenizer, services.Directory);
-        _repairs = new ReplicaRepairScheduler(RetryIntervals * services.Options.AnnounceInterval);
+        _repairs = new ReplicaRepairScheduler(services.Options);
         _reranker = services.Embedder is { } model
             ? new NoteReranker(model, services.Time, reason =>
                 _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason)
@@ -50,7 +53,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             _notes = notes;
             Become(Ready);
             Stash.UnstashAll();
-            ScheduleRepair();
+            StartMaintenance();
             _subscription = services.Circles.Subscribe(null, [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace], DeliverAsync);
         });
         Receive<WriteFailed>(failed => Restart(failed, "Failed to read the memory database file."));
@@ -73,6 +76,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     protected override void PostStop()
     {
         _subscription?.Dispose();
+        _observation?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
     }
@@ -171,20 +175,17 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
     }
 
-    /// <summary>Retrieves this peer's own memory records by querying every other peer that hosts replicas.</summary>
+    /// <summary>Retrieves this peer's own records from its neighbors, the peers that are closest to its key, and the ring that it last published.</summary>
     private async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
     {
-        var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();
-        foreach (
-            var batch in _services
-                .Current.Value.Table.Replicas.Keys.Where(peer => peer != _services.LocalPeerId)
-                .OrderByDescending(_services.IsTrusted)
-                .Chunk(MemoryLimits.MaxQueriedPeers)
-        )
-        {
-            pages.AddRange(await Task.WhenAll(batch.Select(peer => _replicaClient.GetAuthoredRecordsAsync(peer, _stopping.Token))).ConfigureAwait(false));
-        }
-
+        var token = _stopping.Token;
+        await Task.WhenAll(_services.Ring.LookUpAsync(TimeSpan.Zero, token), _services.Rings.RefreshAsync([RingRecords.GetKey(_services.LocalPeerId)], token))
+            .ConfigureAwait(false);
+        var peers = GetPossibleReplicas(_services.Ring.Placement)
+            .Concat(_services.Ring.Closest)
+            .Concat(_services.Rings.Find(_services.LocalPeerId)?.Members ?? []);
+        var pages = await Task.WhenAll(peers.Distinct().Where(_services.Ring.IsUsable).Select(peer => _services.Replicas.GetAuthoredRecordsAsync(peer, token)))
+            .ConfigureAwait(false);
         return
         [
             .. pages
@@ -199,7 +200,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private void OnFetched(Fetched fetched)
     {
         var change = _notes.Apply(fetched.Records);
-        _repairs.CheckAll();
+        _repairs.Request(resetBackoff: true);
+        _hasUnpublishedChanges = true;
         var restored = new MemoriesRestored(_notes.Count - fetched.Before);
         _services.Store.WriteAsync(change).PipeTo(Sender, Self, () => restored, HandleWriteFailure);
     }
@@ -223,6 +225,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             return;
         }
 
+        _hasUnpublishedChanges |= decision.Records.Any(record => record.Route == RecordRoute.Ring);
         PersistAsync(decision.Records, _notes.Apply(decision.Records), reply).PipeTo(Sender, Self, failure: HandleWriteFailure);
     }
 
@@ -235,46 +238,55 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         await _services.Store.WriteAsync(change).ConfigureAwait(false);
         FaultPoints.Hit("memory.written");
         var groups = records.GroupBy(record => (Vnode: record.Route == RecordRoute.Circle ? 0 : record.Scope.Vnode, record.Route));
+        var tombstones = records.Where(record => record is ForgetRecord { Route: not RecordRoute.Circle }).ToList();
+        var leftovers =
+            tombstones.Count == 0
+                ? null
+                : _repair.DeleteLeftoversAsync(tombstones, GetPossibleReplicas(_services.Ring.Placement).Concat(_services.Ring.Closest), _stopping.Token);
         var results = await Task.WhenAll(
                 groups.Select(group =>
                     group.Key.Route == RecordRoute.Circle
                         ? _replicator.PublishAsync(group.Select(record => record.Envelope))
-                        : ReplicateAsync(group.Key.Vnode, group.Key.Route, [.. group], change.RemovedByVnode[group.Key.Vnode])
+                        : ReplicateAsync(group.Key.Vnode, group.Key.Route, [.. group])
                 )
             )
             .ConfigureAwait(false);
+        if (leftovers is not null)
+        {
+            // A search returns a note as long as any one replica has it.
+            var everywhere = Task.WhenAll(results.Select(result => (Task)result.Completion).Append(leftovers));
+            await everywhere.WaitAsync(DeletionTimeout, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         return reply(records, change, results.FirstOrDefault());
     }
 
-    private async Task<RecordReplicator.ReplicationResult> ReplicateAsync(
-        int vnode,
-        RecordRoute route,
-        IReadOnlyList<MemoryRecord> records,
-        IEnumerable<string> deleted
-    )
+    private async Task<RecordReplicator.ReplicationResult> ReplicateAsync(int vnode, RecordRoute route, IReadOnlyList<MemoryRecord> records)
     {
-        var (replicas, envelopes) = (_replicator.GetReplicaSetKey(vnode), records.Select(record => record.Envelope).ToList());
-        var remoteWrites = _replicator.PutAsync(vnode, route, envelopes, _stopping.Token);
-        if (route == RecordRoute.Amendment && deleted.Any())
-        {
-            // An unresponsive stranger must not delay the reply.
-            _ = _replicator.DeleteFromFormerReplicasAsync(vnode, envelopes, [.. deleted], _stopping.Token);
-        }
-
+        var remoteWrites = _replicator.PutAsync(vnode, route, [.. records.Select(record => record.Envelope)], _stopping.Token);
         var isStoredLocally = !BelongsInLocalReplica(vnode, route) || await StoreInLocalReplicaAsync(vnode, records).ConfigureAwait(false);
         var result = await remoteWrites.ConfigureAwait(false);
-        _self.Tell(new Replicated(vnode, replicas, result.IsComplete && isStoredLocally));
+        _ = result.Completion.PipeTo(_self, success: isComplete => new Replicated(isComplete && isStoredLocally), failure: _ => new Replicated(false));
         return result;
     }
 
     /// <summary>
-    /// Returns whether this peer's own replica of a partition (vnode) needs a record. It needs public notes, so that other peers' searches find them. It also
-    /// needs amendments, because earlier versions stored all of this peer's notes there.
+    /// Returns whether this peer's own replica of a vnode needs a record. A peer outside its own ring serves all its public notes, so that trusted neighbors
+    /// find them without the index. Records that the replica already has, such as those that earlier versions stored there, need their deletions.
     /// </summary>
-    private bool BelongsInLocalReplica(int vnode, RecordRoute route) =>
-        route == RecordRoute.Ring
-            ? _services.Current.Value.Ring.IsReplica(_services.LocalPeerId, vnode)
-            : route == RecordRoute.Amendment && _services.HostsReplicas && _services.LocalReplicas.CountRecords(vnode) > 0;
+    private bool BelongsInLocalReplica(int vnode, RecordRoute route)
+    {
+        var (self, ring, held) = (_services.LocalPeerId, _services.Ring.Placement.Ring, GetLocalFingerprints(vnode));
+        return _services.HostsReplicas
+            && (
+                route == RecordRoute.Ring
+                    ? held.Published != 0 || ring.IsReplica(self, vnode) || !ring.Members.Contains(self)
+                    : route == RecordRoute.Amendment && held.Unpublished != 0
+            );
+    }
+
+    private (ulong Published, ulong Unpublished) GetLocalFingerprints(int vnode) =>
+        _services.LocalReplicas.Find(vnode)?.GetFingerprints(_services.LocalPeerId.ToString()) ?? default;
 
     /// <summary>Stores records in this peer's own replica of their partition (vnode). Returns false if the replica rejected them or timed out.</summary>
     private async Task<bool> StoreInLocalReplicaAsync(int vnode, IReadOnlyList<MemoryRecord> records)

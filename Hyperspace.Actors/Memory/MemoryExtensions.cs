@@ -7,6 +7,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
@@ -18,6 +19,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Memory;
 
@@ -26,12 +28,16 @@ public static class MemoryExtensions
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>Registers the kinds of records that the memory stores in the index.</summary>
+    public static IServiceCollection AddMemoryRecords(this IServiceCollection services) =>
+        services.AddSingleton(RingRecords.RingKind).AddSingleton(RingRecords.TermsKind);
+
     /// <summary>
     /// Registers the actor that stores and searches notes, under <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods.
     /// <see cref="ActorKeys.Gossip"/> must be registered first. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="IRpc"/> and
-    /// <see cref="ISwitch"/> services. <c>TextEmbedder</c> is optional. The caller must also register the validator for the gossip topic
-    /// <see cref="Topics.Memory"/>.
+    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="IRpc"/>,
+    /// <see cref="ISwitch"/>, <see cref="ITrafficBudget"/> and <c>IIndex</c> services. <c>TextEmbedder</c> is optional. The caller must also register the
+    /// validator for the gossip topics under <see cref="Topics.Memory"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -41,31 +47,27 @@ public static class MemoryExtensions
                 var (rpc, network) = (resolver.GetService<IRpc>(), resolver.GetService<ISwitch>());
                 var store = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(NoteStore))));
                 var (stemmer, secret) = (new Stemmer(), NoteEncryption.LoadOrCreate(options.DataDirectory));
+                var (time, index, directory) = (resolver.GetService<TimeProvider>(), resolver.GetService<IIndex>(), resolver.GetService<IPeerDirectory>());
+                var hostsReplicas = options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full;
                 var services = new MemoryServices(
                     identity,
                     resolver.GetService<HybridClock>(),
-                    resolver.GetService<TimeProvider>(),
+                    time,
                     options.Memory,
-                    options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full,
+                    hostsReplicas,
                     store,
-                    new LocalReplicas(store, resolver.GetService<TimeProvider>()),
+                    new LocalReplicas(store, time),
                     secret,
                     new SearchTokenizer(stemmer),
                     resolver.GetService<TextEmbedder>() is { UnavailableReason.Length: 0 } embedder ? embedder : null,
-                    rpc,
+                    new ReplicaClient(rpc),
                     network,
-                    new SyncClient(
-                        rpc,
-                        network,
-                        RpcMethods.MemorySync,
-                        BackgroundWork.For(system, typeof(MemoryActor), resolver.GetService<TimeProvider>()),
-                        "notes"
-                    ),
+                    index,
                     registry.Get<ActorKeys.Gossip>(),
-                    new CurrentPlacement(identity.PeerId),
-                    new UptimeFile(options.DataDirectory),
-                    resolver.GetService<ITrust>(),
-                    resolver.GetService<IPeerDirectory>(),
+                    new LocalRing(network, index, directory, resolver.GetService<ITrust>().GetReputation, time, options.Memory.MaxAbsence, hostsReplicas),
+                    new RingCache(index, time, options.Memory.CheckInterval),
+                    resolver.GetService<ITrafficBudget>(),
+                    directory,
                     resolver.GetService<ICircleRecords>(),
                     Random.Shared
                 );
@@ -83,58 +85,69 @@ public static class MemoryExtensions
                         "memory"
                     )
                 );
-                Serve(services, replicaHost);
+                Serve(rpc, services, replicaHost);
+                if (hostsReplicas)
+                {
+                    network.Handle(LocalRing.StorageProtocol, (_, _) => Task.CompletedTask, maxInboundPerPeer: 1);
+                }
             }
         );
 
-    private static void Serve(MemoryServices services, IActorRef replicaHost)
+    private static void Serve(IRpc rpc, MemoryServices services, IActorRef replicaHost)
     {
-        Handle(services, RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, _, token) => PutAsync(request, services, replicaHost, token));
+        var replicas = services.LocalReplicas;
+        Handle(RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, _, token) => PutAsync(request, replicaHost, token));
         Handle(
-            services,
             RpcMethods.MemoryMissing,
             MemoryMissingRequest.Parser,
             request => request.Vnode < MemoryLimits.VnodeCount && request.Ids.Count <= MemoryLimits.MaxIdsPerRecord && request.Ids.All(id => id.Length == 32),
-            (request, _, token) => replicaHost.Ask<MemoryMissingReply>(new ShardMessages.FindMissing((int)request.Vnode, request), AskTimeout, token)
+            (request, _, _) => Task.FromResult(replicas.FindMissing(request))
         );
         Handle(
-            services,
-            RpcMethods.MemorySync,
-            SetSyncRequest.Parser,
-            request => ParseVnode(request.Set) is not null && SetReconciliation.IsValid(request),
-            (request, isTrusted, token) =>
-                replicaHost.Ask<SetSyncReply>(new ShardMessages.Compare(ParseVnode(request.Set)!.Value, request, isTrusted), AskTimeout, token)
+            RpcMethods.MemoryGet,
+            MemoryGetRequest.Parser,
+            request => request.Vnode < MemoryLimits.VnodeCount && request.Id.Length == 32,
+            (request, isTrusted, _) => Task.FromResult(replicas.Get(request, isTrusted))
         );
-        Handle(services, RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, isTrusted, token) =>
-            Task.FromResult(services.LocalReplicas.Search(request, isTrusted, token))
+        Handle(RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, isTrusted, token) =>
+            Task.FromResult(replicas.Search(request, isTrusted, token))
         );
-        services.Rpc.Handle(RpcMethods.MemoryOwn, (call, _) => GetCallerRecordsAsync(call, services.Store));
-        services.Rpc.Handle(RpcMethods.MemoryHolder, (_, token) => AnnounceAsync(replicaHost, token));
-    }
+        rpc.Handle(RpcMethods.MemoryOwn, (call, _) => GetCallerRecordsAsync(call, services.Store));
+        rpc.Handle(RpcMethods.MemoryDigest, (call, token) =>
+            new SyncService<MemoryDigestRequest, MemoryDigestReply>(
+                MemoryDigestRequest.Parser,
+                request => request.Author.Length <= MemoryLimits.MaxNameLength,
+                (request, _) => Task.FromResult(GetDigests(request.Author, request.Author == call.Caller.ToString()))
+            ).Serve(call, token)
+        );
 
-    /// <summary>Serves a method. The handler receives whether the caller is trusted. Strangers have their own concurrency limit.</summary>
-    private static void Handle<TRequest, TReply>(
-        MemoryServices services,
-        string method,
-        MessageParser<TRequest> parser,
-        Predicate<TRequest> isValid,
-        Func<TRequest, bool, CancellationToken, Task<TReply>> handler
-    )
-        where TRequest : IMessage<TRequest>
-        where TReply : IMessage
-    {
-        var (trusted, strangers) = (Create(isTrusted: true), Create(isTrusted: false));
-        services.Rpc.Handle(method, (call, token) => (services.IsTrusted(call.Caller) ? trusted : strangers).Serve(call, token));
+        MemoryDigestReply GetDigests(string author, bool isAuthor)
+        {
+            var reply = replicas.GetDigests(author, isAuthor);
+            if (isAuthor && reply.Vnodes.Count > 0)
+            {
+                replicaHost.Tell(new ShardMessages.AuthorSeen(author));
+            }
 
-        SyncService<TRequest, TReply> Create(bool isTrusted) => new(parser, isValid, (request, token) => handler(request, isTrusted, token), maxConcurrent: 64);
-    }
+            return reply;
+        }
 
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> AnnounceAsync(
-        IActorRef replicaHost,
-        [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken
-    )
-    {
-        yield return await replicaHost.Ask<byte[]>(ShardMessages.GetAnnouncement.Instance, AskTimeout, cancellationToken).ConfigureAwait(false);
+        // The handler receives whether the caller is trusted. Strangers have their own concurrency limit.
+        void Handle<TRequest, TReply>(
+            string method,
+            MessageParser<TRequest> parser,
+            Predicate<TRequest> isValid,
+            Func<TRequest, bool, CancellationToken, Task<TReply>> handler
+        )
+            where TRequest : IMessage<TRequest>
+            where TReply : IMessage
+        {
+            var (trusted, strangers) = (Create(isTrusted: true), Create(isTrusted: false));
+            rpc.Handle(method, (call, token) => (services.IsTrusted(call.Caller) ? trusted : strangers).Serve(call, token));
+
+            SyncService<TRequest, TReply> Create(bool isTrusted) =>
+                new(parser, isValid, (request, token) => handler(request, isTrusted, token), maxConcurrent: 64);
+        }
     }
 
     /// <summary>
@@ -165,12 +178,7 @@ public static class MemoryExtensions
     }
 
     /// <summary>Verifies and stores incoming records. Verification runs outside the actors, so that it does not block them.</summary>
-    private static async Task<MemoryPutReply> PutAsync(
-        MemoryPutRequest request,
-        MemoryServices services,
-        IActorRef replicaHost,
-        CancellationToken cancellationToken
-    )
+    private static async Task<MemoryPutReply> PutAsync(MemoryPutRequest request, IActorRef replicaHost, CancellationToken cancellationToken)
     {
         var records = new List<MemoryRecord>();
         foreach (var envelope in request.Envelopes)
@@ -203,17 +211,9 @@ public static class MemoryExtensions
         request.Terms.Count <= MemoryLimits.MaxTerms
         && request.Prefixes.Count <= MemoryLimits.MaxPrefixes
         && request.Prefixes.All(prefix => prefix >> MemoryLimits.PrefixBits == 0)
-        && request.Vnodes.Count + request.Uncounted.Count <= MemoryLimits.VnodeCount
-        && request.Vnodes.Concat(request.Uncounted).All(vnode => vnode < MemoryLimits.VnodeCount)
-        && request.Vnodes.Concat(request.Uncounted).Distinct().Count() == request.Vnodes.Count + request.Uncounted.Count
-        && request.Searched.Count <= request.Uncounted.Count
+        && request.Uncounted.Count <= MemoryLimits.VnodeCount
+        && request.Uncounted.All(vnode => vnode < MemoryLimits.VnodeCount)
         && request.Terms.Distinct().Count() == request.Terms.Count
         && request.Limit is > 0 and <= 2 * MemoryLimits.MaxResults
         && request.Tags.Count <= MemoryLimits.MaxTags;
-
-    private static int? ParseVnode(string set) =>
-        int.TryParse(set, System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var vnode)
-        && vnode < MemoryLimits.VnodeCount
-            ? vnode
-            : null;
 }

@@ -5,10 +5,7 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>The limits of the distributed memory. The record limits are part of the protocol, and every peer rejects records that exceed them.</summary>
 internal static class MemoryLimits
 {
-    /// <summary>
-    /// The number of virtual nodes (vnodes), which are the partitions that notes are stored in. There are far more vnodes than peers, so the load of a new peer
-    /// is drawn evenly from all existing peers.
-    /// </summary>
+    /// <summary>The number of virtual nodes (vnodes) in each author's ring. A new member draws its load evenly from all other members.</summary>
     public const int VnodeCount = 750;
 
     /// <summary>The number of replicas of each partition (vnode) of the distributed memory. Each replica is on a different peer.</summary>
@@ -20,11 +17,8 @@ internal static class MemoryLimits
     /// </summary>
     public const int WriteQuorum = 2;
 
-    /// <summary>
-    /// The length of the ranked list of peers that can host a partition (vnode) of the distributed memory. Peers further down the list accept records while
-    /// those above them are unavailable.
-    /// </summary>
-    public const int PreferenceListLength = 8;
+    /// <summary>The maximum number of peers in an author's ring. They usually store the ring record too, so readers reuse the connections.</summary>
+    public const int RingSize = 8;
 
     /// <summary>The maximum length of a note, in characters. Store longer texts as several notes, which can then be found individually.</summary>
     public const int MaxContentLength = 64 * 1024;
@@ -61,6 +55,27 @@ internal static class MemoryLimits
     /// <summary>The maximum number of notes in one search result.</summary>
     public const int MaxResults = 100;
 
-    /// <summary>The maximum number of peers that one query is sent to.</summary>
-    public const int MaxQueriedPeers = 64;
+    /// <summary>The maximum number of neighbors that a network search or a check of replicas contacts.</summary>
+    public const int MaxQueriedNeighbors = 32;
+
+    /// <summary>The maximum number of authors from the index whose rings a network search queries.</summary>
+    public const int MaxQueriedAuthors = 8;
+
+    /// <summary>The maximum number of terms under which the index lists an author. The terms that occur in the most notes are chosen.</summary>
+    public const int MaxIndexedTerms = 256;
+
+    /// <summary>The number of an author's newest public notes from which the terms for the index are chosen.</summary>
+    public const int MaxIndexedNotes = 1024;
+
+    /// <summary>The maximum number of other authors' rings that are cached.</summary>
+    public const int MaxCachedRings = 512;
+
+    /// <summary>The maximum number of absent authors whose notes a replica repairs in one check.</summary>
+    public const int MaxAuthorsPerCheck = 4;
+
+    /// <summary>The maximum number of ring topics that a replica subscribes to. Each subscription is sent on every new connection.</summary>
+    public const int MaxRingTopics = 8;
+
+    /// <summary>The time for which the index retains a ring record or a term list that its author does not renew.</summary>
+    public static readonly TimeSpan RingRecordLifetime = TimeSpan.FromDays(30);
 }

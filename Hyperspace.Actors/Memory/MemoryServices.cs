@@ -1,16 +1,15 @@
 using Akka.Actor;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Models.Embedding;
-using Hyperspace.Actors.Replication;
-using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Search;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Memory;
 
@@ -25,13 +24,13 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Encryption">Encrypts and decrypts private notes.</param>
 /// <param name="Tokenizer">Splits texts into search terms.</param>
 /// <param name="Embedder">The embedding model, or null if no model is available.</param>
-/// <param name="Rpc">The RPC service for calling other peers.</param>
+/// <param name="Replicas">The client for calling replica peers.</param>
 /// <param name="Network">The switch, which provides the connected peers and their addresses.</param>
-/// <param name="SyncClient">The anti-entropy client that synchronizes vnodes with other peers.</param>
+/// <param name="Index">The index, which stores ring records and term lists.</param>
 /// <param name="Gossip">The gossip actor.</param>
-/// <param name="Current">The current replica placement.</param>
-/// <param name="Uptimes">The file that stores the observed uptime of replica peers.</param>
-/// <param name="Trust">The source of peer reputations.</param>
+/// <param name="Ring">This peer's own ring.</param>
+/// <param name="Rings">The rings of other authors.</param>
+/// <param name="Budget">The budget for background traffic.</param>
 /// <param name="Directory">The user's circles and trust settings.</param>
 /// <param name="Circles">Replicates circle notes.</param>
 /// <param name="Random">The random source for jitter, which keeps peers from acting simultaneously.</param>
@@ -46,13 +45,13 @@ internal sealed record MemoryServices(
     NoteEncryption Encryption,
     SearchTokenizer Tokenizer,
     TextEmbedder? Embedder,
-    IRpc Rpc,
+    ReplicaClient Replicas,
     ISwitch Network,
-    SyncClient SyncClient,
+    IIndex Index,
     IActorRef Gossip,
-    CurrentPlacement Current,
-    UptimeFile Uptimes,
-    ITrust Trust,
+    LocalRing Ring,
+    RingCache Rings,
+    ITrafficBudget Budget,
     IPeerDirectory Directory,
     ICircleRecords Circles,
     Random Random

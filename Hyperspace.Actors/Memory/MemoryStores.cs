@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Persistence;
 
@@ -14,7 +13,6 @@ public static class MemoryStores
             new DataFile(NoteEncryption.FileName, DataFileUses.Backup | DataFileUses.Export)
             {
                 EnsureCreated = directory => NoteEncryption.LoadOrCreate(directory).Dispose(),
-            },
-            new DataFile(UptimeFile.FileName, DataFileUses.Failover)
+            }
         );
 }

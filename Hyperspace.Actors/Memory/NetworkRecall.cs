@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
@@ -9,23 +11,30 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Searches the notes of the whole network. The query is sent to enough replicas to cover every partition (vnode), and their results are merged as if they came
-/// from one index. Only trusted peers receive the query's terms and filters; see <see cref="PrefixSearch"/>.
+/// Searches the public notes of the network. The query goes to the storage neighbors, which in a small network have every note. At the same time, the index
+/// names authors whose notes contain the terms, and their rings are queried as well. The results are merged as if they came from one index. Only trusted peers
+/// receive the query's terms and filters; see <see cref="PrefixSearch"/>.
 /// </summary>
 /// <param name="services">The shared memory services.</param>
-/// <param name="replicaClient">The client for calling replica peers.</param>
-internal sealed class NetworkRecall(MemoryServices services, ReplicaClient replicaClient)
+internal sealed class NetworkRecall(MemoryServices services)
 {
-    // The first round, plus two rounds that query other replicas in place of those that failed.
-    private const int MaxRounds = 3;
+    private const int MaxSources = 4096;
+    private const double LastNeighborRoundTrips = 1.2;
+
+    private static readonly TimeSpan MinNeighborWait = TimeSpan.FromMilliseconds(250);
+    private static readonly Dictionary<string, ReadOnlyMemory<byte>> NoRecords = [];
+
+    // A note's id does not name its author, so the peer that returned the note is remembered.
+    private readonly ConcurrentDictionary<string, PeerId> _sources = new(StringComparer.Ordinal);
 
     /// <summary>The search result from one peer.</summary>
-    /// <param name="Query">The query that was sent to the peer.</param>
+    /// <param name="Peer">The peer.</param>
+    /// <param name="Request">The request, before it was reduced to prefixes for a stranger.</param>
     /// <param name="Hits">The peer's candidates and document counts.</param>
     /// <param name="Records">
     /// The unverified envelopes of the candidates. Envelopes are omitted for candidates that were not expected to rank among the best.
     /// </param>
-    private sealed record PeerResult(ReplicaQuery Query, RecallResult Hits, IReadOnlyDictionary<string, ReadOnlyMemory<byte>> Records);
+    private sealed record PeerResult(PeerId Peer, MemoryRecallRequest Request, RecallResult Hits, IReadOnlyDictionary<string, ReadOnlyMemory<byte>> Records);
 
     /// <summary>The merged result of a network search.</summary>
     /// <param name="Ranked">The local and remote notes, best first.</param>
@@ -51,73 +60,136 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         CancellationToken cancellationToken
     )
     {
-        var baseRequest = new MemoryRecallRequest
+        // Each replica returns twice as many candidates as needed, because the global counts can change the order.
+        var wanted = (limit + 1) / 2;
+        var request = new MemoryRecallRequest
         {
             Terms = { terms },
             Limit = (uint)limit,
+            Enclosed = (uint)wanted,
             Session = filter.Session,
             Tags = { filter.Tags },
             SinceMs = filter.SinceMs,
             UntilMs = filter.UntilMs,
         };
 
-        // Each replica returns twice as many candidates as needed, because the global counts can change the order.
-        var wanted = (limit + 1) / 2;
-        (RecallResult Private, RecallResult Shared)? local = null;
-        var peerResults = new List<PeerResult>();
-        var legacyReplies = GetLegacyQueries().Select(query => (Query: query, Reply: QueryAsync(query, baseRequest, wanted, cancellationToken))).ToList();
-        var plan = new RecallPlan(services.Current.Value);
-        for (var round = 0; round < MaxRounds && plan.Next() is { Count: > 0 } next; round++)
+        // Trusted peers skip the vnodes whose content this peer has searched itself.
+        var remoteRequest = request.Clone();
+        foreach (var (vnode, records) in services.LocalReplicas.GetVnodes().Where(vnode => vnode.Records.SavedFingerprint != 0))
         {
-            var pending = next.Select(query => (Query: query, Reply: QueryAsync(query, baseRequest, GetEnclosedRecordCount(query, wanted), cancellationToken)))
-                .ToList();
-            local ??= searchLocal();
-            foreach (var (query, replyTask) in pending)
-            {
-                if (await replyTask.ConfigureAwait(false) is { } reply && Read(query, reply, terms.Count, requireAllRecords: false) is { } peerResult)
-                {
-                    plan.MarkCompleted(query);
-                    peerResults.Add(peerResult);
-                }
-                else
-                {
-                    plan.MarkFailed(query.Peer);
-                }
-            }
+            remoteRequest.Uncounted.Add((uint)vnode);
+            remoteRequest.Searched.Add(records.SavedFingerprint);
         }
 
-        local ??= searchLocal();
-        foreach (var (query, replyTask) in legacyReplies)
-        {
-            if (await replyTask.ConfigureAwait(false) is { } reply && Read(query, reply, terms.Count, requireAllRecords: false) is { } peerResult)
-            {
-                peerResults.Add(peerResult);
-            }
-        }
-
-        return await RankAsync(peerResults, local.Value.Private, local.Value.Shared, baseRequest, wanted, cancellationToken).ConfigureAwait(false);
+        var neighbors = terms.Count == 0 ? [] : services.Ring.GetNeighbors();
+        var fromNeighbors = QueryNeighborsAsync(neighbors, remoteRequest, cancellationToken);
+        var fromSelf = QueryPeerAsync(services.LocalPeerId, request, cancellationToken);
+        var fromRings =
+            terms.Count == 0 ? Task.FromResult<IEnumerable<PeerResult>>([]) : QueryRingsAsync(neighbors, fromSelf, fromNeighbors, request, cancellationToken);
+        var local = searchLocal();
+        List<PeerResult> peerResults =
+        [
+            .. await fromSelf.ConfigureAwait(false) is { } own ? [own] : Array.Empty<PeerResult>(),
+            .. await fromNeighbors.ConfigureAwait(false),
+            .. await fromRings.ConfigureAwait(false),
+        ];
+        return await RankAsync(peerResults, local.Private, local.Shared, terms.Count, wanted, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the queries for legacy shared notes. These notes stay on trusted peers even if strangers have taken over their vnodes.</summary>
-    private IEnumerable<ReplicaQuery> GetLegacyQueries() =>
-        services.Current.Value.Ring.Members.All(member => services.IsTrusted(member.Peer))
-            ? []
-            : services
-                .Current.GetTrustedRing(services.Directory)
-                .Members.Select(member => member.Peer)
-                .Intersect(services.Network.ConnectedPeers)
-                .Take(MemoryLimits.PreferenceListLength)
-                .Append(services.LocalPeerId)
-                .Select(peer => new ReplicaQuery(peer, [], [.. Enumerable.Range(0, MemoryLimits.VnodeCount)], []));
+    /// <summary>Fetches a note from this peer's replica, from the peer that returned it in a search, or from a neighbor. Returns null if none has it.</summary>
+    public async Task<ItemRecord?> FindAsync(int vnode, string id, CancellationToken cancellationToken)
+    {
+        if (services.Store.Find(vnode, [id]) is [var held])
+        {
+            return MemoryRecord.Read(held, out _) as ItemRecord;
+        }
+
+        List<PeerId> source = _sources.TryGetValue(id, out var known) && services.Ring.IsUsable(known) ? [known] : [];
+        List<PeerId> peers = [.. source.Union(services.Ring.GetNeighbors())];
+        var reads = new HedgedRequests<ItemRecord?>(services, peers, FetchAsync, note => note is not null);
+        await reads.RunAsync(source.Count == 0 ? peers.Count : 1, 1, waitUntilLate: false, cancellationToken).ConfigureAwait(false);
+        return reads.Results.Select(read => read.Result).FirstOrDefault(note => note is not null);
+
+        async Task<ItemRecord?> FetchAsync(PeerId peer) =>
+            await services.Replicas.FindAsync(peer, vnode, id, cancellationToken).ConfigureAwait(false) is { } bytes
+            && MemoryRecord.Open(bytes, out _) is ItemRecord found
+            && found.Id == id
+                ? found
+                : null;
+    }
+
+    /// <summary>Queries the rings of the authors that the index lists for the terms, unless the neighbors already cover them.</summary>
+    private async Task<IEnumerable<PeerResult>> QueryRingsAsync(
+        IReadOnlyList<PeerId> neighbors,
+        Task<PeerResult?> fromSelf,
+        Task<IReadOnlyList<PeerResult>> fromNeighbors,
+        MemoryRecallRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        // The lookup estimates the size of the network for later searches.
+        _ = services.Ring.LookUpAsync(services.Options.CheckInterval, cancellationToken);
+        IndexKey[] terms = [.. request.Terms.Take(MemoryLimits.MaxPrefixes).Select(RingRecords.GetTermKey)];
+        var postings = await services.Index.SearchAsync(terms, cancellationToken).ConfigureAwait(false);
+        var keys = RankAuthors(postings.Items, RingRecords.GetKey(services.LocalPeerId));
+        var refresh = services.Rings.RefreshAsync(keys, cancellationToken);
+        if (!refresh.IsCompleted && keys.Where(key => services.Rings.Find(key).Count == 0).ToList() is { Count: > 0 } unknown)
+        {
+            // In a small network, the neighbors have just returned these authors' notes, and the ring records are not worth another round trip.
+            var direct = (await fromNeighbors.ConfigureAwait(false)).Append(await fromSelf.ConfigureAwait(false));
+            var found = direct.SelectMany(result => result?.Records ?? NoRecords).Select(record => SignedEnvelope.OpenStored(record.Value, record.Key));
+            if (services.Ring.IsLargeNetwork || unknown.Except(found.OfType<SignedEnvelope>().Select(note => RingRecords.GetKey(note.Author))).Any())
+            {
+                await refresh.ConfigureAwait(false);
+            }
+        }
+
+        var rings = keys.SelectMany(services.Rings.Find).Take(MemoryLimits.MaxQueriedAuthors);
+        return (await Task.WhenAll(rings.Select(QueryRingAsync)).ConfigureAwait(false)).SelectMany(results => results);
+
+        // Every vnode has three replicas, so all members but two include a replica of each vnode.
+        async Task<IEnumerable<PeerResult>> QueryRingAsync(AuthorRing ring)
+        {
+            var others = ring.Ring.Members.Except([.. neighbors, services.LocalPeerId]).ToList();
+            var covered = ring.Ring.Members.Count - others.Count;
+            var wanted = Math.Max(1, ring.Ring.Members.Count - (MemoryLimits.ReplicationFactor - 1)) - covered;
+            var ringRequest = request.Clone();
+            ringRequest.Author = ring.Author.ToString();
+            List<PeerId> peers = [.. others.Where(services.Ring.IsUsable).OrderBy(services.Network.GetHedgeDelay)];
+            var reads = new HedgedRequests<PeerResult?>(services, peers, peer => QueryPeerAsync(peer, ringRequest, cancellationToken), hit => hit is not null);
+            await reads.RunAsync(wanted, wanted, waitUntilLate: false, cancellationToken).ConfigureAwait(false);
+            return reads.Results.Select(read => read.Result).OfType<PeerResult>();
+        }
+    }
+
+    /// <summary>Returns the keys of the authors with the most matching terms. Terms that few authors use have more weight.</summary>
+    private static List<IndexKey> RankAuthors(IReadOnlyList<Posting> postings, IndexKey self)
+    {
+        var authorsPerTerm = postings.CountBy(posting => posting.Term).ToDictionary();
+        return
+        [
+            .. postings
+                .Where(posting => posting.Key != self)
+                .GroupBy(posting => posting.Key)
+                .OrderByDescending(author => author.Sum(posting => 1.0 / authorsPerTerm[posting.Term]))
+                .Take(MemoryLimits.MaxQueriedAuthors)
+                .Select(author => author.Key),
+        ];
+    }
 
     /// <summary>
-    /// Returns the number of notes whose full content a replica should include in its search reply. The method estimates how many of the best overall results
-    /// are on that replica. It then doubles the estimate and adds a small margin.
+    /// Queries all neighbors. An acknowledged note is on two peers besides its author, so the last neighbor is awaited only briefly once two have responded.
     /// </summary>
-    private static int GetEnclosedRecordCount(ReplicaQuery query, int wanted)
+    private async Task<IReadOnlyList<PeerResult>> QueryNeighborsAsync(IReadOnlyList<PeerId> peers, MemoryRecallRequest request, CancellationToken token)
     {
-        var searched = query.Vnodes.Count + query.Uncounted.Count - query.Searched.Count;
-        return Math.Min(wanted, 2 + (2 * wanted * searched / MemoryLimits.VnodeCount));
+        var reads = new HedgedRequests<PeerResult?>(services, peers, peer => QueryPeerAsync(peer, request, token), result => result is not null)
+        {
+            GetDelay = peer =>
+                services.Network.EstimateRoundTrip(peer) * LastNeighborRoundTrips is var delay && delay > MinNeighborWait ? delay : MinNeighborWait,
+        };
+        var required = Math.Max(MemoryLimits.WriteQuorum, peers.Count - (MemoryLimits.WriteQuorum - 1));
+        await reads.RunAsync(peers.Count, required, waitUntilLate: true, token).ConfigureAwait(false);
+        return [.. reads.Results.Select(read => read.Result).OfType<PeerResult>()];
     }
 
     /// <summary>
@@ -128,19 +200,21 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         List<PeerResult> peerResults,
         RecallResult privateResult,
         RecallResult sharedResult,
-        MemoryRecallRequest baseRequest,
+        int terms,
         int limit,
         CancellationToken cancellationToken
     )
     {
-        var terms = baseRequest.Terms.Count;
         var local = privateResult.Candidates.Concat(sharedResult.Candidates).Select(candidate => candidate.Id).ToHashSet(StringComparer.Ordinal);
         var verified = new Dictionary<string, ItemRecord>(StringComparer.Ordinal);
         while (true)
         {
             // This peer's shared notes are counted by their replicas, but are also searched locally in case no replica has them yet.
             var shared = peerResults.Exists(peerResult => peerResult.Hits.Items.Count > 0) ? sharedResult.WithoutCounts(terms) : sharedResult;
-            var merged = RecallResult.Merge([.. peerResults.Select(peerResult => peerResult.Hits), privateResult, shared], terms);
+            var hits = peerResults.ToLookup(peerResult => peerResult.Peer == services.LocalPeerId, peerResult => peerResult.Hits);
+            var remote = RecallResult.Merge([.. hits[false]], terms);
+            remote = remote with { Items = CountOnce(remote.Items), Scopes = CountOnce(remote.Scopes) };
+            var merged = RecallResult.Merge([.. hits[true], remote, privateResult, shared], terms);
             var ranked = merged.Rank(limit);
             var unverified = ranked.Select(found => found.Candidate.Id).Where(id => !local.Contains(id) && !verified.ContainsKey(id)).ToList();
             var unsent = unverified.Where(id => !peerResults.Exists(peerResult => peerResult.Records.ContainsKey(id)));
@@ -150,7 +224,7 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
             if (incomplete.Count > 0)
             {
                 // Query concurrently, because a stalled peer uses its entire timeout.
-                var completeResults = await Task.WhenAll(incomplete.Select(peerResult => QueryWithAllRecordsAsync(peerResult, baseRequest, cancellationToken)))
+                var completeResults = await Task.WhenAll(incomplete.Select(peerResult => QueryWithAllRecordsAsync(peerResult, cancellationToken)))
                     .ConfigureAwait(false);
                 peerResults.RemoveAll(incomplete.Contains);
                 peerResults.AddRange(completeResults.OfType<PeerResult>());
@@ -163,7 +237,7 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
                 return new Result(ranked, merged.Items, verified);
             }
 
-            peerResults.RemoveAll(peerResult => peerResult.Query.Peer == invalidPeer);
+            peerResults.RemoveAll(peerResult => peerResult.Peer == invalidPeer);
         }
 
         // Returns null if the record is valid, or otherwise the peer that sent it.
@@ -172,19 +246,31 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
             var source = peerResults.Find(peerResult => peerResult.Records.ContainsKey(id))!;
             if (Open(source, id) is not ItemRecord { Item.Open: not null } item || item.Id != id)
             {
-                return source.Query.Peer;
+                return source.Peer;
             }
 
-            verified[id] = item;
+            if (_sources.Count >= MaxSources)
+            {
+                _sources.Clear();
+            }
+
+            (verified[id], _sources[id]) = (item, source.Peer);
             return null;
         }
+    }
+
+    /// <summary>Corrects counts in which every replica of a note has counted the note.</summary>
+    private static DocumentCounts CountOnce(DocumentCounts counts)
+    {
+        static long Divide(long count) => (count + MemoryLimits.ReplicationFactor - 1) / MemoryLimits.ReplicationFactor;
+        return new DocumentCounts(Divide(counts.Count), Divide(counts.Length), Array.ConvertAll(counts.DocumentFrequencies, Divide));
     }
 
     /// <summary>
     /// Parses a record from a peer's search results. Records from this peer's own replica were verified when they were stored, and are not verified again.
     /// </summary>
     private MemoryRecord? Open(PeerResult source, string id) =>
-        source.Query.Peer != services.LocalPeerId ? MemoryRecord.Open(source.Records[id], out _)
+        source.Peer != services.LocalPeerId ? MemoryRecord.Open(source.Records[id], out _)
         : SignedEnvelope.OpenStored(source.Records[id], id) is { } stored ? MemoryRecord.Read(stored, out _)
         : null;
 
@@ -192,16 +278,24 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
     /// Repeats a query and asks the replica to include the full note for every hit. This is needed when the first reply did not include all of the notes that
     /// turned out to rank highest. Returns null if the replica still omits any note. If the replica does not respond, the notes from its first reply are used.
     /// </summary>
-    private async Task<PeerResult?> QueryWithAllRecordsAsync(PeerResult peerResult, MemoryRecallRequest baseRequest, CancellationToken cancellationToken) =>
-        await QueryAsync(peerResult.Query, baseRequest, records: 0, cancellationToken).ConfigureAwait(false) is { } reply
-            ? Read(peerResult.Query, reply, baseRequest.Terms.Count, requireAllRecords: true)
+    private async Task<PeerResult?> QueryWithAllRecordsAsync(PeerResult peerResult, CancellationToken cancellationToken)
+    {
+        var request = peerResult.Request.Clone();
+        request.Enclosed = 0;
+        return await SendAsync(peerResult.Peer, request, cancellationToken).ConfigureAwait(false) is { } reply
+            ? Read(peerResult.Peer, request, reply)
             : peerResult with
             {
                 Hits = peerResult.Hits with { Candidates = [.. peerResult.Hits.Candidates.Where(candidate => peerResult.Records.ContainsKey(candidate.Id))] },
             };
+    }
 
-    private static PeerResult? Read(ReplicaQuery query, MemoryRecallReply reply, int terms, bool requireAllRecords)
+    private async Task<PeerResult?> QueryPeerAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
+        await SendAsync(peer, request, cancellationToken).ConfigureAwait(false) is { } reply ? Read(peer, request, reply) : null;
+
+    private static PeerResult? Read(PeerId peer, MemoryRecallRequest request, MemoryRecallReply reply)
     {
+        var terms = request.Terms.Count;
         if (RecallWire.Read(reply.Items, terms) is not { } items || RecallWire.Read(reply.Scopes, terms) is not { } scopes)
         {
             return null;
@@ -213,7 +307,7 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         );
         foreach (var received in reply.Candidates.Take(MemoryLimits.MaxResults * 2))
         {
-            if (received.Envelope.IsEmpty && requireAllRecords)
+            if (received.Envelope.IsEmpty && request.Enclosed == 0)
             {
                 return null;
             }
@@ -224,24 +318,17 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
             }
         }
 
-        return new PeerResult(query, new RecallResult(items, scopes, [.. candidates.Values]), records);
+        return new PeerResult(peer, request, new RecallResult(items, scopes, [.. candidates.Values]), records);
     }
 
-    private Task<MemoryRecallReply?> QueryAsync(ReplicaQuery query, MemoryRecallRequest baseRequest, int records, CancellationToken cancellationToken)
-    {
-        var request = baseRequest.Clone();
-        request.Vnodes.AddRange(query.Vnodes.Select(vnode => (uint)vnode));
-        request.Uncounted.AddRange(query.Uncounted.Select(vnode => (uint)vnode));
-        request.Searched.AddRange(query.Searched);
-        request.Enclosed = (uint)records;
-        return query.Peer == services.LocalPeerId
-                ? Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, isTrusted: true, cancellationToken), cancellationToken)
-            : services.IsTrusted(query.Peer) ? replicaClient.RecallAsync(query.Peer, request, cancellationToken)
-            : QueryStrangerAsync(query.Peer, request, cancellationToken);
-    }
+    private Task<MemoryRecallReply?> SendAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
+        peer == services.LocalPeerId
+            ? Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, isTrusted: true, cancellationToken), cancellationToken)
+        : services.IsTrusted(peer) ? services.Replicas.RecallAsync(peer, request, cancellationToken)
+        : QueryStrangerAsync(peer, request, cancellationToken);
 
     private async Task<MemoryRecallReply?> QueryStrangerAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
-        await replicaClient.RecallAsync(peer, PrefixSearch.CreateRequest(request), cancellationToken).ConfigureAwait(false) is { } reply
+        await services.Replicas.RecallAsync(peer, PrefixSearch.CreateRequest(request), cancellationToken).ConfigureAwait(false) is { } reply
             ? PrefixSearch.Search(request, reply, services.Tokenizer, services.Time.GetUtcNow())
             : null;
 }

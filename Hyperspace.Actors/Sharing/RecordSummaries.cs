@@ -39,6 +39,8 @@ internal static class RecordSummaries
             EnvelopeTypes.Memory => MemoryItem.Parser.ParseFrom(payload).Open is { } note
                 ? [Summary.FromContent(SharedKinds.Note, note.Text, GetId())]
                 : [new(SharedKinds.Note, "Encrypted note, which the recipient cannot read")],
+            EnvelopeTypes.MemoryRing => [new(SharedKinds.Sync, "The peers that store this peer's public notes")],
+            EnvelopeTypes.MemoryTerms => [new(SharedKinds.Note, "Hashes of words in this peer's public notes")],
             EnvelopeTypes.MemoryForget or EnvelopeTypes.MemoryReplace => [new(SharedKinds.Retraction, "Deletion or replacement of notes")],
             EnvelopeTypes.Capabilities => [DescribeTools(CapabilityRecord.Parser.ParseFrom(payload))],
             EnvelopeTypes.CapabilityDigest => [new(SharedKinds.Sync, "Digest that renews or announces this peer's tool descriptions")],

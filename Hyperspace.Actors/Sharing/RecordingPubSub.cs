@@ -20,18 +20,7 @@ internal sealed class RecordingPubSub(IPubSub inner, SharedLog log) : IPubSub
     public async Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         var id = await inner.PublishAsync(topic, data, cancellationToken).ConfigureAwait(false);
-        var route = new Route(Medium.Gossip, topic, Recipient.Public);
-
-        // An idle peer repeats these announcements, which must not cause frequent disk writes.
-        if (topic == Contracts.Topics.Memory)
-        {
-            log.Count(route);
-        }
-        else
-        {
-            log.Record(route, data.Span);
-        }
-
+        log.Record(new Route(Medium.Gossip, topic, Recipient.Public), data.Span);
         return id;
     }
 

@@ -11,7 +11,6 @@ internal static class RouteSummaries
     public static Summary Describe(Route route) =>
         route.Medium switch
         {
-            Medium.Gossip when route.Name == Topics.Memory => new(SharedKinds.Sync, "Announcement that this peer stores note replicas"),
             Medium.Gossip => Summary.FromContent(SharedKinds.Message, $"Messages on {route.Name}, {Unlisted}"),
             Medium.Subscription when route.Name.StartsWith(MessageSummaries.ReservedTopics, StringComparison.Ordinal) => Summary.FromNames(
                 SharedKinds.Subscription,

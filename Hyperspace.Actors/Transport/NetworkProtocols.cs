@@ -34,7 +34,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     // Background synchronization would use up a limited circuit within seconds.
     private static readonly HashSet<string> BulkMethods =
     [
-        RpcMethods.MemorySync,
+        RpcMethods.MemoryDigest,
         RpcMethods.MemoryMissing,
         RpcMethods.MemoryOwn,
         RpcMethods.MemoryPut,

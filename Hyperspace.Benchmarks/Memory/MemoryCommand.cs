@@ -8,7 +8,7 @@ namespace Hyperspace.Benchmarks.Memory;
 /// </summary>
 internal static class MemoryCommand
 {
-    private static readonly string[] Parts = ["locomo", "latency", "kill", "join", "sim"];
+    private static readonly string[] Parts = ["locomo", "latency", "kill", "join"];
 
     public static Command Create(Option<bool> json)
     {
@@ -74,17 +74,8 @@ internal static class MemoryCommand
                     figures.AddRange(await JoinPart.RunAsync(progress, cancellationToken));
                 }
 
-                var table = "";
-                if (parts.Contains("sim"))
-                {
-                    var rows = SimulationPart.Run(progress);
-                    table = SimulationPart.ToMarkdown(rows) + "\n";
-                    figures.AddRange(parsed.GetValue(json) ? SimulationPart.ToFigures(rows) : []);
-                    figures.AddRange(CaptureSimulation.Run());
-                }
-
                 var report = new FigureReport(figures);
-                Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : table + report.ToMarkdown());
+                Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                 return figures.All(f => f.Met != false) ? 0 : 1;
             }
         );

@@ -16,12 +16,12 @@ namespace Hyperspace.Benchmarks.Memory;
 internal static class NoteSeeder
 {
     /// <summary>Writes each session's notes to its author and its replicas.</summary>
-    /// <param name="directories">The data directories of all peers. The peers author the sessions in rotation.</param>
+    /// <param name="directories">The data directories of all peers. They must fit in one ring, and author the sessions in rotation.</param>
     /// <param name="sessions">The notes of each session.</param>
     public static async Task WriteAsync(IReadOnlyList<string> directories, IReadOnlyList<(string Session, IReadOnlyList<string> Notes)> sessions)
     {
         var identities = directories.Select(directory => IdentityStore.LoadOrCreate(directory, TimeProvider.System)).ToList();
-        var ring = PlacementRing.Create([.. identities.Select(identity => new RingMember(identity.PeerId, null))]);
+        var ring = new PlacementRing(identities.Select(identity => identity.PeerId));
         var stores = identities.Zip(directories).ToDictionary(peer => peer.First.PeerId, peer => new NoteStore(peer.Second));
         var clock = new HybridClock(TimeProvider.System);
         await Parallel.ForEachAsync(Enumerable.Range(0, sessions.Count), async (i, _) =>

@@ -192,5 +192,5 @@ public sealed record RestoredMemories(int Restored);
 /// <param name="Own">The number of notes that you have written.</param>
 /// <param name="Held">The number of records that this peer stores as a replica, not counting circle notes.</param>
 /// <param name="Vnodes">The number of vnodes (partitions) for which this peer stores records, out of 750.</param>
-/// <param name="Holders">The number of known peers that store vnodes.</param>
+/// <param name="Holders">The number of peers in the ring that stores this peer's notes, at most 8.</param>
 public sealed record MemoryState(int Own, int Held, int Vnodes, int Holders);

@@ -198,5 +198,5 @@ public sealed record MemoryKey(string Key)
 /// <param name="LocalNotes">The number of notes that this peer wrote.</param>
 /// <param name="StoredRecords">The number of records that this peer stores for the network, including its own.</param>
 /// <param name="Vnodes">The number of vnodes that this peer stores.</param>
-/// <param name="ReplicaPeers">The number of known peers that store vnodes.</param>
+/// <param name="ReplicaPeers">The number of peers in this peer's ring.</param>
 public sealed record MemoryStatus(int LocalNotes, int StoredRecords, int Vnodes, int ReplicaPeers);

@@ -315,7 +315,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
 
         var methods = typeof(RpcMethods).GetFields().Select(field => (string)field.GetValue(null)!).ToList();
 
-        // The eavesdropper even guesses the task types. Memory sets are named by vnode.
+        // The eavesdropper even guesses the task types.
         var guessed = planter.Inputs.Where(marker => marker.Value.Contains("type", StringComparison.OrdinalIgnoreCase)).Select(marker => marker.Key);
         foreach (var taskType in guessed.Append("general").Append(Topics.UntypedTaskType))
         {
@@ -331,10 +331,11 @@ public sealed partial class DisclosureTests : IAsyncLifetime
                 await CallAndDiscardAsync(rpc, id, method, []);
             }
 
-            for (var vnode = 0; vnode < 750; vnode++)
+            // A stranger can search for every prefix, and so obtain every note that a replica serves.
+            foreach (var prefixes in Enumerable.Range(0, 1024).Select(prefix => (uint)prefix).Chunk(16))
             {
-                var reconciliation = new SetReconciliation($"{vnode}", IdSet.Empty);
-                await new SyncClient(rpc, network, RpcMethods.MemorySync).PullAsync(id, reconciliation, (_, _) => Task.FromResult(true), default);
+                var recall = new Contracts.Wire.MemoryRecallRequest { Prefixes = { prefixes }, Limit = 200 };
+                await CallAndDiscardAsync(rpc, id, RpcMethods.MemoryRecall, Google.Protobuf.MessageExtensions.ToByteArray(recall));
             }
         }
     }

@@ -50,7 +50,7 @@ public class PeerStoresTests
         DataFileUses.Export,
         "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx akka-clients.json chains.json network-mode api-token database"
     )]
-    [InlineData(DataFileUses.Failover, "webhooks.json peers network-peers ipfs-servers akka-clients.json memory-holders threads")]
+    [InlineData(DataFileUses.Failover, "webhooks.json peers network-peers ipfs-servers akka-clients.json threads")]
     [InlineData(DataFileUses.RequiredKey, "identity.key wallet.key")]
     public void Operation_includes_exactly_the_expected_files(DataFileUses use, string names) =>
         Assert.Equal(names.Split(' ').Order(StringComparer.Ordinal), PeerStores.All.GetFiles(use).Select(file => file.Name).Order(StringComparer.Ordinal));

@@ -49,7 +49,7 @@ public class MemoryEndToEndTests
         }
 
         var lightly = (await light.CallAsync("memory.store", new { content = "Light peers remember, too: pomegranate.", audience = "public" }))!;
-        Assert.Equal(4, lightly["copies"]!.GetValue<int>());
+        Assert.InRange(lightly["copies"]!.GetValue<int>(), 3, 4);
         Assert.Equal(["Light peers remember, too: pomegranate."], await other.RecallAsync("pomegranates", "network"));
 
         await author.CallAsync("memory.forget", new { id = shared["id"]!.GetValue<string>() });

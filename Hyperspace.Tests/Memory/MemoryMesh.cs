@@ -2,9 +2,11 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
@@ -17,6 +19,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,14 +34,18 @@ internal sealed class MemoryMesh : IAsyncDisposable
 
     public IReadOnlyList<Member> Members => _members;
 
+    public InMemoryIndex Index { get; } = new(TimeProvider.System, RingRecords.RingKind, RingRecords.TermsKind);
+
     /// <summary>Starts connected peers. They trust each other, except for those whose index <paramref name="isStranger"/> selects.</summary>
+    /// <remarks>The peer with the index <paramref name="hidden"/> has no neighbors, but can call every peer.</remarks>
     public static async Task<MemoryMesh> StartAsync(
         int peers,
         MemoryOptions? options = null,
         Func<int, TimeProvider>? time = null,
         IEmbeddingModel? embedder = null,
         Func<int, bool>? isStranger = null,
-        Func<int, string, Task>? prepare = null
+        Func<int, string, Task>? prepare = null,
+        int? hidden = null
     )
     {
         var mesh = new MemoryMesh();
@@ -57,14 +64,16 @@ internal sealed class MemoryMesh : IAsyncDisposable
             mesh._members.ForEach(other => stranger.SetMutualRelation(other, PeerRelation.Stranger));
         }
 
+        var neighbors = mesh._members.Where((_, i) => i != hidden).ToList();
+        foreach (var outsider in mesh._members.Except(neighbors))
+        {
+            outsider.Link.Hidden = [.. neighbors.Select(member => member.Id)];
+            neighbors.ForEach(member => member.Link.Hidden = [outsider.Id]);
+        }
+
         mesh.Join(mesh._members, mesh._members);
-        await Eventually.TrueAsync(
-            async () =>
-                (await Task.WhenAll(mesh._members.Select(member => member.AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())))).All(s =>
-                    s.ReplicaPeers == peers
-                ),
-            what: "every peer has discovered all replica peers"
-        );
+        var states = await Task.WhenAll(neighbors.Select(member => member.AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())));
+        Assert.All(states, state => Assert.Equal(Math.Min(neighbors.Count, MemoryLimits.RingSize), state.ReplicaPeers));
         return mesh;
     }
 
@@ -92,11 +101,19 @@ internal sealed class MemoryMesh : IAsyncDisposable
 
     internal sealed class Member
     {
-        private readonly ConcurrentBag<IActorRef> _subscribers = [];
+        private readonly ConcurrentBag<(string Topic, IActorRef Actor)> _subscribers = [];
 
-        private Member(LoopbackNetwork.Node node) => (Node, Directory) = (node, new FakePeerDirectory(node.LocalPeer.ToString()));
+        private Member(LoopbackNetwork.Node node) => (Node, Directory, Link) = (node, new FakePeerDirectory(node.LocalPeer.ToString()), new MeshLink(node));
 
         public LoopbackNetwork.Node Node { get; }
+
+        public MeshLink Link { get; }
+
+        public required MeshIndex Index { get; init; }
+
+        public PeerId Id => Node.LocalPeer;
+
+        public IEnumerable<string> Topics => _subscribers.Select(subscriber => subscriber.Topic);
 
         public FakePeerDirectory Directory { get; }
 
@@ -112,7 +129,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
         )
         {
             var identity = RatingsTests.CreateIdentity(peer);
-            var member = new Member(mesh._network.Join(identity.PeerId));
+            var member = new Member(mesh._network.Join(identity.PeerId)) { Index = new MeshIndex(mesh.Index) };
             member.Engine = await EngineFixture.StartAsync(
                 builder =>
                     builder
@@ -128,14 +145,16 @@ internal sealed class MemoryMesh : IAsyncDisposable
                         .AddSingleton<ITrust>(new FixedTrust(_ => 1))
                         .AddSingleton<IPeerDirectory>(member.Directory)
                         .AddSingleton<ICircleRecords>(new NoCircles())
-                        .AddSingleton<IRpc>(member.Node)
-                        .AddSingleton<ISwitch>(member.Node);
+                        .AddSingleton<IIndex>(member.Index)
+                        .AddSingleton<ITrafficBudget>(new UnlimitedBudget())
+                        .AddSingleton<IRpc>(member.Link)
+                        .AddSingleton<ISwitch>(member.Link);
                     if (embedder is not null)
                     {
                         services.AddSingleton(_ => new TextEmbedder(embedder));
                     }
                 },
-                own => own with { Memory = options with { AnnounceInterval = TimeSpan.FromMilliseconds(200) } }
+                own => own with { Memory = options with { RepairInterval = TimeSpan.FromMilliseconds(100) } }
             );
             return member;
         }
@@ -163,6 +182,11 @@ internal sealed class MemoryMesh : IAsyncDisposable
         public async Task<IReadOnlyList<string>> RecallAsync(string query) =>
             [.. (await AskAsync<MemoriesFound>(new MemoryCommands.Recall(query, MemoryScopes.Network, Limit: 100))).Notes.Select(note => note.Content).Order()];
 
+        private sealed class UnlimitedBudget : ITrafficBudget
+        {
+            public bool IsExhausted => false;
+        }
+
         private sealed class NoCircles : ICircleRecords
         {
             public Task<int> PublishAsync(SignedEnvelope record) => Task.FromResult(0);
@@ -176,12 +200,13 @@ internal sealed class MemoryMesh : IAsyncDisposable
         {
             public Gossip(MemoryMesh mesh, Member member)
             {
-                Receive<GossipCommands.Subscribe>(_ => member._subscribers.Add(Sender));
+                Receive<GossipCommands.Subscribe>(subscribe => member._subscribers.Add((subscribe.Topic, Sender)));
+                Receive<GossipCommands.Unsubscribe>(_ => { });
                 Receive<GossipCommands.Publish>(publish =>
                 {
                     foreach (var other in mesh._members.ToArray().Where(other => member.Node.ConnectedPeers.Contains(other.Node.LocalPeer)))
                     {
-                        foreach (var subscriber in other._subscribers)
+                        foreach (var (_, subscriber) in other._subscribers.Where(subscriber => subscriber.Topic == publish.Topic))
                         {
                             subscriber.Tell(new GossipReceived(publish.Topic, member.Node.LocalPeer.ToString(), publish.Data));
                         }

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;
@@ -53,7 +52,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
             DataDirectory = data,
             Profile = profile,
             Bootstrap = [.. _members.Take(1).Select(first => Multiaddr.Parse(first.Peer.Listen[0]))],
-            Memory = new MemoryOptions { AnnounceInterval = TimeSpan.FromMilliseconds(500) },
+            Memory = new MemoryOptions { RepairInterval = TimeSpan.FromMilliseconds(500) },
         };
         var peer = await PeerProcess.StartAsync(configure?.Invoke(options) ?? options, apiPort: 0, CancellationToken.None);
         var member = new Member(name, profile, peer, ApiClient.ForDataDirectory(data));
@@ -79,10 +78,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Loads the replica peer uptimes that a stopped peer persisted.</summary>
-    public Uptimes LoadUptimes(Member member) => new UptimeFile(Path.Combine(_directory.FullName, member.Name)).Load();
-
-    /// <summary>Waits until every peer has discovered all replica peers.</summary>
+    /// <summary>Waits until every peer's ring contains all storage peers.</summary>
     public Task WaitForConvergenceAsync() =>
         Eventually.TrueAsync(
             async () =>

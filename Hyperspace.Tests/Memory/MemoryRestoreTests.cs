@@ -15,9 +15,6 @@ public class MemoryRestoreTests
         var key = (await author.CallAsync("memory.export", new { withKey = true }))!["key"]!.GetValue<string>();
 
         await network.LoseMemoryAsync(author);
-
-        // The uptime of other peers is tracked only after they have had time to announce themselves.
-        Assert.Single(network.LoadUptimes(author).Peers);
         var again = await network.JoinAsync(author.Name);
         await network.WaitForConvergenceAsync();
         Assert.Empty(await again.RecallAsync("cellar key"));

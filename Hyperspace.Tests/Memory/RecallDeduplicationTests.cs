@@ -15,19 +15,13 @@ public class RecallDeduplicationTests
         await using var mesh = await MemoryMesh.StartAsync(2);
         var vnode = NoteId.Parse(await mesh.Members[0].StoreAsync("The ferry leaves at noon."))!.Value.Vnode;
         var (caller, replica) = (mesh.Members[0].Node, mesh.Members[1].Node.LocalPeer);
-        var fingerprint = 0UL;
-        await Eventually.TrueAsync(async () => (fingerprint = await FingerprintAsync()) != 0, what: "the replica has the note");
+        var digests = await new ReplicaClient(caller).GetDigestsAsync(replica, caller.LocalPeer, CancellationToken.None);
+        var fingerprint = digests![vnode].Published;
         Assert.Equal(0, await FoundAsync(fingerprint));
         Assert.Equal(1, await FoundAsync(fingerprint + 1));
 
-        // A peer on an older version sends no fingerprints.
+        // A peer that stores no notes sends no fingerprints.
         Assert.Equal(1, await FoundAsync());
-
-        async Task<ulong> FingerprintAsync()
-        {
-            var announcement = await caller.CallUnaryAsync(replica, RpcMethods.MemoryHolder, default, HangGuard.Timeout);
-            return ReplicaAnnouncements.OpenDirect(replica, announcement, DateTimeOffset.UtcNow)!.Replica.GetContent(vnode).Fingerprint;
-        }
 
         async Task<int> FoundAsync(params ulong[] searched)
         {

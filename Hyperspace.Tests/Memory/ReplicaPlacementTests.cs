@@ -1,157 +1,184 @@
-using System.Collections.Immutable;
 using System.Net;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
+using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Indexing;
+using Hyperspace.Tests.Learning;
+using Hyperspace.Tests.Reputation;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
 
+/// <summary>Tests how an author chooses, publishes and checks its ring.</summary>
 public class ReplicaPlacementTests
 {
+    private readonly FakeTimeProvider _time = new(MemoryPeer.Now);
+
     [Fact]
     public void Joining_peer_moves_only_its_own_share_of_replicas()
     {
-        var members = Enumerable.Range(0, 11).Select(i => new RingMember(Peer(i), null)).ToList();
-        var (before, after) = (PlacementRing.Create(members[..10]), PlacementRing.Create(members));
+        var members = Enumerable.Range(0, 8).Select(Peer).ToList();
+        var (before, after) = (new PlacementRing(members[..7]), new PlacementRing(members));
         var moved = 0;
         for (var vnode = 0; vnode < MemoryLimits.VnodeCount; vnode++)
         {
             var (old, now) = (before.PreferenceList(vnode).Take(3).ToHashSet(), after.PreferenceList(vnode).Take(3).ToHashSet());
             moved += now.Except(old).Count();
-            Assert.Subset(old.Append(members[10].Peer).ToHashSet(), now);
+            Assert.Subset(old.Append(members[7]).ToHashSet(), now);
         }
 
-        // The new peer gets one eleventh of all replicas: 3 x 750 / 11 = 205.
-        Assert.InRange(moved, 170, 240);
+        // The new peer gets one eighth of all replicas: 3 x 750 / 8 = 281.
+        Assert.InRange(moved, 240, 320);
     }
 
     [Fact]
-    public void Address_range_holds_at_most_one_replica_of_a_vnode()
+    public void Address_range_provides_at_most_one_member()
     {
-        var crowd = Enumerable.Range(0, 40).Select(i => new RingMember(Peer(i), RingMember.GetAddressRange(IPAddress.Parse($"8.8.8.{i}"))));
-        var others = Enumerable.Range(40, 5).Select(i => new RingMember(Peer(i), RingMember.GetAddressRange(IPAddress.Parse($"9.9.{i}.9"))));
-        var members = crowd.Concat(others).ToList();
-        var ring = PlacementRing.Create(members);
-        Assert.All(Enumerable.Range(0, MemoryLimits.VnodeCount), vnode =>
-            Assert.InRange(ring.PreferenceList(vnode).Take(3).Count(peer => members.FindIndex(m => m.Peer == peer) < 40), 0, 1)
-        );
-        Assert.Null(RingMember.GetAddressRange(IPAddress.Loopback));
-        Assert.Null(RingMember.GetAddressRange(IPAddress.Parse("192.168.1.7")));
+        var crowd = Enumerable.Range(0, 40).Select(i => new RingCandidate(Peer(i), RingCandidate.GetAddressRange(IPAddress.Parse($"8.8.8.{i}")))).ToList();
+        var others = Enumerable.Range(40, 5).Select(i => new RingCandidate(Peer(i), RingCandidate.GetAddressRange(IPAddress.Parse($"9.9.{i}.9"))));
+        var members = RingCandidate.SelectMembers(Peer(99), crowd.Concat(others), isAuthorStoragePeer: false);
+        Assert.Equal(6, members.Count);
+        Assert.Single(members.Intersect(crowd.Select(candidate => candidate.Peer)));
+        Assert.Null(RingCandidate.GetAddressRange(IPAddress.Parse("192.168.1.7")));
+    }
+
+    [Theory]
+    [InlineData(30, false)]
+    [InlineData(600, true)]
+    public async Task Ring_moves_from_the_neighbors_to_the_closest_index_peers(int indexPeers, bool isLarge)
+    {
+        var index = new InMemoryIndex(_time) { Peers = [.. Enumerable.Range(100, indexPeers).Select(Peer)] };
+        var (ring, _, _) = CreateRing(index, _ => 0.5);
+        Assert.Equal(new[] { Peer(0), Peer(1), Peer(2) }.Order(), ring.Placement.Ring.Members);
+
+        await ring.LookUpAsync(TimeSpan.Zero, CancellationToken.None);
+        var closest = await index.FindPeersAsync(RingRecords.GetKey(Peer(0)), MemoryLimits.RingSize, CancellationToken.None);
+        Assert.Equal(closest.Order(), ring.Placement.Ring.Members);
+        Assert.Equal((isLarge, isLarge ? 0 : 2), (ring.IsLargeNetwork, ring.GetNeighbors().Count));
+
+        // A lookup without a network changes nothing.
+        index.Peers = [];
+        await ring.LookUpAsync(TimeSpan.Zero, CancellationToken.None);
+        Assert.Equal(closest.Order(), ring.Placement.Ring.Members);
     }
 
     [Fact]
-    public void Recall_queries_two_replicas_per_vnode_prefers_complete_ones_and_fails_over()
+    public void Ring_retains_an_absent_neighbor_for_a_while_and_drops_blocked_and_disreputable_ones()
     {
-        var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
-        var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
-        var preferenceList = ring.PreferenceList(17);
+        var reputation = 0.5;
+        var (ring, link, directory) = CreateRing(new InMemoryIndex(_time), _ => reputation);
+        var before = ring.Placement;
+        link.Hidden = [Peer(1)];
+        _time.Advance(TimeSpan.FromMinutes(14));
+        Assert.Same(before, ring.Refresh());
+        _time.Advance(TimeSpan.FromMinutes(2));
+        Assert.Equal(new[] { Peer(0), Peer(2) }.Order(), ring.Refresh().Ring.Members);
 
-        // The first replica peer has just joined and has no data yet.
-        var table = new ReplicaTable(preferenceList.Skip(1).ToImmutableDictionary(peer => peer, peer => CreateReplicaPeer(peer, (17, 5))));
-        var plan = new RecallPlan(new ReplicaPlacement(Peer(99), ring, table));
-        var asked = plan.Next();
-        Assert.All(Enumerable.Range(0, MemoryLimits.VnodeCount), vnode =>
-            Assert.Equal(2, asked.Where(a => a.Vnodes.Concat(a.Uncounted).Contains(vnode)).Select(a => a.Peer).Distinct().Count())
-        );
-        Assert.Equal(MemoryLimits.VnodeCount, asked.Sum(a => a.Vnodes.Count));
-        Assert.DoesNotContain(asked, a => a.Peer == preferenceList[0] && a.Vnodes.Concat(a.Uncounted).Contains(17));
-
-        var failed = asked[0].Peer;
-        plan.MarkFailed(failed);
-        asked.Where(a => a.Peer != failed).ToList().ForEach(plan.MarkCompleted);
-        var again = plan.Next();
-        Assert.DoesNotContain(again, a => a.Peer == failed);
-        Assert.Equal(asked.Where(a => a.Peer == failed).SelectMany(a => a.Vnodes).Order(), again.SelectMany(a => a.Vnodes).Order());
-        again.ToList().ForEach(plan.MarkCompleted);
-        Assert.Empty(plan.Next());
+        reputation = 0.2;
+        Assert.Equal([Peer(0)], ring.Refresh().Ring.Members);
+        reputation = 0.5;
+        Assert.Equal(2, ring.Refresh().Ring.Members.Count);
+        directory.Set(Peer(2).ToString(), PeerRelation.Blocked);
+        Assert.Equal([Peer(0)], ring.Placement.Ring.Members);
     }
 
     [Fact]
-    public void Recall_does_not_query_a_former_replica_instead_of_a_current_replica()
+    public async Task Publisher_sends_only_changed_records_and_renews_all_daily()
     {
-        var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
-        var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
-
-        // All peers announced the same content, but newer notes exist only on the first three.
-        var table = new ReplicaTable(peers.ToImmutableDictionary(peer => peer, peer => CreateReplicaPeer(peer, (17, 5))));
-        foreach (var self in peers)
+        var (index, identity, ring) = (new InMemoryIndex(_time, RingRecords.RingKind, RingRecords.TermsKind), RatingsTests.CreateIdentity(1), Ring(1, 2));
+        var publisher = new RingPublisher(identity, new HybridClock(_time), index, MemoryPeer.Words);
+        List<string> notes = [];
+        int Publish()
         {
-            var plan = new RecallPlan(new ReplicaPlacement(self, ring, table)).Next();
-            var asked = plan.Where(a => a.Vnodes.Concat(a.Uncounted).Contains(17)).Select(a => a.Peer);
-            Assert.Subset(ring.PreferenceList(17).Take(3).ToHashSet(), asked.ToHashSet());
-
-            // Five of the six peers are enough to cover two of the three replicas of every vnode.
-            Assert.Equal(5, plan.Count);
+            index.Published.Clear();
+            publisher.Publish(ring, notes, _time.GetUtcNow());
+            return index.Published.Count;
         }
+
+        async Task<bool> IsListedAsync(string word) =>
+            (await index.SearchAsync([RingRecords.GetTermKey(MemoryPeer.Words.GetQueryTerms(word)[0])], CancellationToken.None)).Items.Count > 0;
+
+        Assert.Equal(0, Publish());
+        notes.Add(string.Join(' ', Enumerable.Range(1000, 40)));
+        Assert.Equal(1 + 3, Publish());
+        Assert.Equal(0, Publish());
+        notes.Insert(0, "ferry");
+        Assert.Equal(1, Publish());
+        Assert.True(await IsListedAsync("ferries"));
+        notes[0] = "harbour";
+        Assert.Equal(1, Publish());
+        Assert.False(await IsListedAsync("ferries"));
+        ring = Ring(1, 3);
+        Assert.Equal(1, Publish());
+
+        notes.Insert(0, string.Join(' ', Enumerable.Range(2000, 1000)));
+        _time.Advance(TimeSpan.FromDays(1));
+        Assert.Equal(1 + (MemoryLimits.MaxIndexedTerms / RingRecords.TermsPerList), Publish());
     }
 
     [Fact]
-    public void Recall_sends_fingerprints_of_locally_searched_vnodes_to_the_second_replica()
+    public void Ring_record_is_rejected_if_it_is_too_large_outdated_or_on_another_authors_topic()
     {
-        var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
-        var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
-        var vnodes = Enumerable.Range(0, MemoryLimits.VnodeCount).ToList();
-        var table = new ReplicaTable(
-            peers.ToImmutableDictionary(
-                peer => peer,
-                peer => CreateReplicaPeer(peer, [.. vnodes.Where(vnode => ring.IsReplica(peer, vnode)).Select(vnode => (vnode, 5))])
-            )
-        );
-        var asked = new RecallPlan(new ReplicaPlacement(peers[0], ring, table)).Next();
-        var own = asked[0];
-        Assert.Equal(peers[0], own.Peer);
-        Assert.Empty(own.Searched);
-        Assert.Equal(own.Vnodes.Count, asked.Sum(a => a.Searched.Count));
-        Assert.All(asked.Skip(1), a =>
+        var (author, clock) = (RatingsTests.CreateIdentity(1), new HybridClock(_time));
+        var (older, newer) = (RingRecords.SealRing(author, [Peer(1)], clock.Next()), RingRecords.SealRing(author, [Peer(2)], clock.Next()));
+        var cache = new RingCache(new InMemoryIndex(_time), _time, TimeSpan.FromHours(1));
+        cache.Add(newer);
+        cache.Add(older);
+        cache.Add(RingRecords.SealRing(author, Enumerable.Range(0, MemoryLimits.RingSize + 1).Select(Peer), clock.Next()));
+        cache.Add(SignedEnvelope.Seal(author.Keys, EnvelopeTypes.MemoryRing, new byte[] { 10, 2, 0, 9 }, clock.Next()));
+        Assert.Equal([Peer(2)], cache.Find(author.PeerId)!.Members);
+
+        SignedEnvelope? Receive(PeerId topic) =>
+            RingRecords.Topic.GetRecord(new GossipReceived(Topics.MemoryFor(topic.ToString()), "", newer.Bytes.ToArray()), MemoryPeer.Now);
+        Assert.NotNull(Receive(author.PeerId));
+        Assert.Null(Receive(Peer(2)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Checks_become_hourly_whether_they_succeed_or_keep_failing(bool isComplete)
+    {
+        var scheduler = new ReplicaRepairScheduler(new MemoryOptions());
+        var checks = new List<TimeSpan>();
+        for (var elapsed = TimeSpan.Zero; elapsed < TimeSpan.FromDays(2); elapsed += TimeSpan.FromSeconds(10))
         {
-            Assert.Equal(a.Uncounted.Where(own.Vnodes.Contains).Order(), a.Uncounted.Take(a.Searched.Count).Order());
-            Assert.All(a.Searched, fingerprint => Assert.Equal(1UL, fingerprint));
-        });
+            if (scheduler.TryBegin(MemoryPeer.Now + elapsed))
+            {
+                Assert.False(scheduler.TryBegin(MemoryPeer.Now + elapsed + TimeSpan.FromHours(1)));
+                scheduler.End(isComplete, MemoryPeer.Now + elapsed);
+                checks.Add(elapsed);
+            }
+        }
+
+        Assert.Equal(isComplete ? TimeSpan.FromHours(1) : TimeSpan.FromSeconds(10), checks[1]);
+        Assert.Equal(24, checks.Count(at => at >= TimeSpan.FromDays(1)));
+        scheduler.Request(resetBackoff: true);
+        Assert.True(scheduler.TryBegin(MemoryPeer.Now + checks[^1]));
     }
 
-    [Fact]
-    public void Single_peer_queries_itself_once()
+    private (LocalRing Ring, MeshLink Link, FakePeerDirectory Directory) CreateRing(InMemoryIndex index, Func<string, double> getReputation)
     {
-        var plan = new RecallPlan(new ReplicaPlacement(Peer(1), PlacementRing.Create([new RingMember(Peer(1), null)]), ReplicaTable.Empty));
-        plan.MarkCompleted(Assert.Single(plan.Next()));
-        Assert.Empty(plan.Next());
+        var (network, directory) = (new LoopbackNetwork(), new FakePeerDirectory(Peer(0).ToString(), PeerRelation.Stranger));
+        var node = network.Join(Peer(0));
+        node.Connect(network.Join(Peer(1)));
+        node.Connect(network.Join(Peer(2)));
+        var link = new MeshLink(node);
+        return (new LocalRing(link, index, directory, getReputation, _time, TimeSpan.FromMinutes(15), hostsReplicas: true), link, directory);
     }
 
-    [Fact]
-    public void Long_absent_peer_is_removed_and_an_older_announcement_is_ignored()
+    private static PlacementRing Ring(params int[] seeds) => new(seeds.Select(Peer));
+
+    private static PeerId Peer(int seed)
     {
-        var now = MemoryPeer.Now;
-        var table = ReplicaTable.Empty.With(CreateReplicaPeer(Peer(1), (3, 1)) with { LastSeen = now, Announced = new Actors.Identity.HybridTime(5, 0) });
-        Assert.Same(table, table.With(CreateReplicaPeer(Peer(1)) with { Announced = new Actors.Identity.HybridTime(4, 0) }));
-        Assert.Single(table.Refresh([], now.AddMinutes(14), TimeSpan.FromMinutes(15), _ => []).Replicas);
-        Assert.Single(table.Refresh([Peer(1)], now.AddMinutes(16), TimeSpan.FromMinutes(15), _ => []).Replicas);
-        Assert.Empty(table.Refresh([], now.AddMinutes(16), TimeSpan.FromMinutes(15), _ => []).Replicas);
+        using var keys = KeyPair.FromSeed([.. BitConverter.GetBytes(seed), .. new byte[28]]);
+        return keys.PeerId;
     }
-
-    [Fact]
-    public void Observed_address_range_overrides_a_false_announced_range()
-    {
-        var (claimed, real) = (RingMember.GetAddressRange(IPAddress.Parse("9.9.9.9")), RingMember.GetAddressRange(IPAddress.Parse("8.8.8.8")));
-        var announced = CreateReplicaPeer(Peer(1)) with { Range = claimed, LastSeen = MemoryPeer.Now };
-        string? Seen(ReplicaTable table, params string[] from) =>
-            table.Refresh([Peer(1)], MemoryPeer.Now, TimeSpan.FromMinutes(15), _ => [.. from.Select(IPAddress.Parse)]).Replicas[Peer(1)].VerifiedRange;
-
-        var table = ReplicaTable.Empty.With(announced);
-        Assert.Null(Seen(table, "9.9.9.1"));
-        Assert.Null(Seen(table, "8.8.8.8", "9.9.9.1"));
-        Assert.Null(Seen(table, "10.0.0.1"));
-        Assert.Equal(real, Seen(table, "8.8.8.8"));
-        Assert.Null(Seen(ReplicaTable.Empty.With(announced with { Range = null }), "8.8.8.8"));
-
-        // The observed range is retained when the peer goes offline or sends a new announcement.
-        table = table.Refresh([Peer(1)], MemoryPeer.Now, TimeSpan.FromMinutes(15), _ => [IPAddress.Parse("8.8.8.8")]);
-        table = table.With(announced with { Announced = new Actors.Identity.HybridTime(7, 0) });
-        Assert.Equal(real, table.Replicas[Peer(1)].VerifiedRange);
-    }
-
-    private static ReplicaPeer CreateReplicaPeer(PeerId peer, params (int Vnode, int Count)[] vnodes) =>
-        new(peer, null, default, default, vnodes.ToImmutableDictionary(vnode => vnode.Vnode, vnode => new VnodeContent(vnode.Count, 1)));
-
-    private static PeerId Peer(int seed) => KeyPair.FromSeed([.. BitConverter.GetBytes(seed), .. new byte[28]]).PeerId;
 }

@@ -26,9 +26,6 @@ public class StrangerVisibilityTests
         await mesh.Members[0].AskAsync<MemoriesFound>(recall);
 
         var request = Assert.Single(requests);
-        request.Vnodes.Clear();
-        request.Uncounted.Clear();
-        request.Searched.Clear();
         Assert.Equal(
             new MemoryRecallRequest { Prefixes = { MemoryPeer.Words.GetQueryTerms(recall.Query).Select(term => term >> 22).Order() }, Limit = 200 },
             request
@@ -113,17 +110,13 @@ public class StrangerVisibilityTests
 
         Assert.Empty(await stranger.RecallAsync("ferry"));
         var client = new ReplicaClient(stranger.Node);
-        var exact = new MemoryRecallRequest
-        {
-            Terms = { MemoryPeer.Words.GetQueryTerms("ferry") },
-            Vnodes = { 0 },
-            Limit = 10,
-        };
+        var exact = new MemoryRecallRequest { Terms = { MemoryPeer.Words.GetQueryTerms("ferry") }, Limit = 10 };
         foreach (var replica in new[] { author.Node.LocalPeer, member.Node.LocalPeer })
         {
             var reply = await client.RecallAsync(replica, exact, CancellationToken.None);
             Assert.Equal((0, 0u), (reply!.Candidates.Count, reply.Items.WithTerm[0]));
-            Assert.True(await client.FindAsync(replica, 0, note.Id, CancellationToken.None) is not { IsEmpty: false });
+            Assert.True(await client.FindAsync(replica, 0, note.Id, CancellationToken.None) is null);
+            Assert.Empty((await client.GetDigestsAsync(replica, author.Node.LocalPeer, CancellationToken.None))!);
         }
 
         Assert.Equal(0, await stranger.CountHeldAsync());

@@ -21,8 +21,6 @@ internal sealed class ReplicaClient(IRpc rpc)
 
     private const int MaxRefusalLength = 300;
 
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
-
     /// <summary>
     /// Asks a peer to store records that all belong to one partition (vnode). Returns null once the records are on that peer's disk, or a refusal if they were
     /// not stored.
@@ -72,13 +70,9 @@ internal sealed class ReplicaClient(IRpc rpc)
     /// <summary>Fetches one record from a peer. Returns null if the peer does not have the record or the call fails.</summary>
     public async Task<ReadOnlyMemory<byte>?> FindAsync(PeerId peer, int vnode, string id, CancellationToken cancellationToken)
     {
-        var request = new SetSyncRequest
-        {
-            Set = vnode.ToString(System.Globalization.CultureInfo.InvariantCulture),
-            Want = { ByteString.CopyFrom(Convert.FromHexString(id)) },
-        };
-        var (reply, _) = await CallAsync(peer, RpcMethods.MemorySync, request, SetSyncReply.Parser, cancellationToken).ConfigureAwait(false);
-        return reply?.Envelopes.Count > 0 ? reply.Envelopes[0].Memory : null;
+        var request = new MemoryGetRequest { Vnode = (uint)vnode, Id = ByteString.CopyFrom(Convert.FromHexString(id)) };
+        var (reply, _) = await CallAsync(peer, RpcMethods.MemoryGet, request, MemoryGetReply.Parser, cancellationToken).ConfigureAwait(false);
+        return reply is { Envelope.IsEmpty: false } ? (ReadOnlyMemory<byte>?)reply.Envelope.Memory : null;
     }
 
     /// <summary>Asks a remote peer for all records that the local peer authored. If a call fails, returns the records received so far.</summary>
@@ -101,17 +95,12 @@ internal sealed class ReplicaClient(IRpc rpc)
         return records;
     }
 
-    /// <summary>Fetches a peer's announcement of the partitions (vnodes) that it hosts. Returns null if the call fails.</summary>
-    public async Task<ReadOnlyMemory<byte>?> GetAnnouncementAsync(PeerId peer, CancellationToken cancellationToken)
+    /// <summary>Returns the fingerprints of the records that a peer stores for an author, by vnode. Returns null if the call fails.</summary>
+    public async Task<IReadOnlyDictionary<int, VnodeDigest>?> GetDigestsAsync(PeerId peer, PeerId author, CancellationToken cancellationToken)
     {
-        try
-        {
-            return await rpc.CallUnaryAsync(peer, RpcMethods.MemoryHolder, ReadOnlyMemory<byte>.Empty, CallTimeout, cancellationToken).ConfigureAwait(false);
-        }
-        catch (RpcException)
-        {
-            return null;
-        }
+        var request = new MemoryDigestRequest { Author = author.ToString() };
+        var (reply, _) = await CallAsync(peer, RpcMethods.MemoryDigest, request, MemoryDigestReply.Parser, cancellationToken).ConfigureAwait(false);
+        return reply?.Vnodes.Take(MemoryLimits.VnodeCount).DistinctBy(digest => digest.Number).ToDictionary(digest => (int)digest.Number);
     }
 
     /// <summary>Splits records into batches that each fit in one call.</summary>
@@ -147,7 +136,7 @@ internal sealed class ReplicaClient(IRpc rpc)
     {
         try
         {
-            var reply = await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), CallTimeout, cancellationToken).ConfigureAwait(false);
+            var reply = await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), MemoryServices.Timeout, cancellationToken).ConfigureAwait(false);
             return (parser.ParseFrom(reply.Span), null);
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)

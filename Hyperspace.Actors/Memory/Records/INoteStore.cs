@@ -7,11 +7,7 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="Vnode">The hosted vnode that the change applies to, or null for this peer's own records, which are stored regardless of placement.</param>
 /// <param name="Added">The records to add.</param>
 /// <param name="Removed">The ids of the notes to delete.</param>
-internal sealed record MemoryChange(int? Vnode, IReadOnlyList<SignedEnvelope> Added, IReadOnlyList<string> Removed)
-{
-    /// <summary>The ids of this peer's own deleted notes, by the vnode of their replicas.</summary>
-    public ILookup<int, string> RemovedByVnode { get; init; } = Enumerable.Empty<string>().ToLookup(_ => 0);
-}
+internal sealed record MemoryChange(int? Vnode, IReadOnlyList<SignedEnvelope> Added, IReadOnlyList<string> Removed);
 
 /// <summary>Extra storage space that this peer grants to one author of notes, in addition to the free quota.</summary>
 /// <param name="Author">The author's peer id.</param>

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -22,7 +22,8 @@ internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Re
 
 /// <summary>
 /// A set of memory records. It contains every received record except deleted notes. Its contents do not depend on clocks or on the order in which records
-/// arrive. Notes that this peer can read are added to a full-text index. Only searches are thread-safe.
+/// arrive. Notes that this peer can read are added to a full-text index. One thread may change the set while others search it or read
+/// record metadata.
 /// </summary>
 /// <param name="words">Splits notes into search terms.</param>
 /// <param name="read">Returns a note's content, or null if the note is encrypted for another peer.</param>
@@ -33,32 +34,60 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
     private readonly Dictionary<string, StoredRecord> _records = new(StringComparer.Ordinal);
     private readonly Dictionary<MemoryScope, ScopeTombstones> _tombstones = [];
     private readonly Dictionary<(string Author, string Old), string> _replaced = [];
-    private IdSet? _ids;
+    private readonly Dictionary<string, (ulong Published, ulong Unpublished)> _authors = new(StringComparer.Ordinal);
 
     /// <summary>The number of records.</summary>
     public int Count => _records.Count;
 
-    /// <summary>The number of published records, which are the records with the route <see cref="RecordRoute.Ring"/>.</summary>
-    public int PublishedCount { get; private set; }
-
-    /// <summary>The sum of the first 8 bytes of every published record's id. Equal sets have equal fingerprints.</summary>
+    /// <summary>The fingerprint of the published records and the legacy notes. Sets with equal fingerprints return the same search results.</summary>
     public ulong Fingerprint { get; private set; }
 
-    /// <summary>The ids of the published records.</summary>
-    public IdSet Ids => _ids ??= IdSet.Create(Published.Select(record => Convert.FromHexString(record.Id)));
-
-    /// <summary>The id, the author and the size in bytes of each published record.</summary>
-    public IEnumerable<(string Id, string Author, int Bytes)> Published =>
-        _records.Where(record => record.Value.IsPublished).Select(record => (record.Key, record.Value.Author, record.Value.Bytes));
+    /// <summary>A recent <see cref="Fingerprint"/> whose records are all on disk. A search cannot return a note until it is on disk.</summary>
+    public ulong SavedFingerprint { get; set; }
 
     /// <summary>The notes, in no particular order.</summary>
     public IEnumerable<NoteInfo> Notes => _records.Values.Select(stored => stored.Note).OfType<NoteInfo>();
 
     /// <summary>Returns whether the set contains a record.</summary>
-    public bool Contains(string id) => _records.ContainsKey(id);
+    public bool Contains(string id) => FindRecord(id) is not null;
 
-    /// <summary>Returns whether the set contains a record that every peer may receive.</summary>
-    public bool IsPublished(string id) => _records.GetValueOrDefault(id) is { IsPublished: true };
+    /// <summary>Returns a record's metadata, or null if the set does not contain the record.</summary>
+    public RecordInfo? FindRecord(string id)
+    {
+        lock (_gate)
+        {
+            return _records.GetValueOrDefault(id)?.Info;
+        }
+    }
+
+    /// <summary>Returns the metadata of an author's published records.</summary>
+    public IReadOnlyList<RecordInfo> GetPublished(string author)
+    {
+        lock (_gate)
+        {
+            return _authors.ContainsKey(author)
+                ? [.. _records.Values.Select(record => record.Info).Where(record => record.Author == author && record.Route == RecordRoute.Ring)]
+                : [];
+        }
+    }
+
+    /// <summary>Returns the authors of the published records.</summary>
+    public IReadOnlyList<string> GetPublishers()
+    {
+        lock (_gate)
+        {
+            return [.. _authors.Where(author => author.Value.Published != 0).Select(author => author.Key)];
+        }
+    }
+
+    /// <summary>Returns the fingerprints of an author's published records and of its other records. A fingerprint is 0 if there are no records.</summary>
+    public (ulong Published, ulong Unpublished) GetFingerprints(string author)
+    {
+        lock (_gate)
+        {
+            return _authors.GetValueOrDefault(author);
+        }
+    }
 
     /// <summary>Returns the notes in the set that a tombstone deletes.</summary>
     public IEnumerable<NoteInfo> FindDeleted(ForgetRecord forget) =>
@@ -183,20 +212,25 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
         }
 
         index.Remove(id);
-        if (removed.IsPublished)
-        {
-            (PublishedCount, Fingerprint, _ids) = (PublishedCount - 1, Fingerprint - GetFingerprintPart(id), null);
-        }
-
+        AddToFingerprints(removed.Info, 0 - removed.Info.FingerprintPart);
         return true;
     }
 
     private void Store(MemoryRecord record, NoteInfo? note)
     {
-        _records.Add(record.Id, new StoredRecord(note, record.Scope.Author, record.Envelope.Bytes.Length, record.Route == RecordRoute.Ring));
-        if (record.Route == RecordRoute.Ring)
+        var info = RecordInfo.From(record);
+        _records.Add(record.Id, new StoredRecord(note, info));
+        AddToFingerprints(info, info.FingerprintPart);
+    }
+
+    private void AddToFingerprints(RecordInfo record, ulong change)
+    {
+        Fingerprint += record.Route is RecordRoute.Ring or RecordRoute.Legacy ? change : 0;
+        var (published, unpublished) = _authors.GetValueOrDefault(record.Author);
+        _authors[record.Author] = record.Route == RecordRoute.Ring ? (published + change, unpublished) : (published, unpublished + change);
+        if (_authors[record.Author] == default)
         {
-            (PublishedCount, Fingerprint, _ids) = (PublishedCount + 1, Fingerprint + GetFingerprintPart(record.Id), null);
+            _authors.Remove(record.Author);
         }
     }
 
@@ -210,9 +244,7 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
         return known;
     }
 
-    private static ulong GetFingerprintPart(string id) => BinaryPrimitives.ReadUInt64BigEndian(Convert.FromHexString(id.AsSpan(0, 16)));
-
-    private sealed record StoredRecord(NoteInfo? Note, string Author, int Bytes, bool IsPublished);
+    private sealed record StoredRecord(NoteInfo? Note, RecordInfo Info);
 
     private sealed class ScopeTombstones
     {
@@ -224,6 +256,24 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
 
         public bool IsDeleted(ItemRecord item) => item.Item.Seq <= ThroughSeq || Ids.Contains(item.Id);
     }
+}
+
+/// <summary>The metadata that replication needs about a record.</summary>
+/// <param name="Id">The envelope's id.</param>
+/// <param name="Author">The author's peer id.</param>
+/// <param name="Bytes">The envelope's size.</param>
+/// <param name="Route">The way in which the record reaches other peers.</param>
+/// <param name="IsNote">Whether the record is a note, and not a deletion or replacement.</param>
+internal readonly record struct RecordInfo(string Id, string Author, int Bytes, RecordRoute Route, bool IsNote)
+{
+    /// <summary>The first 8 bytes of the id, big-endian.</summary>
+    public ulong FingerprintPart => ulong.Parse(Id.AsSpan(0, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+    /// <summary>Returns the metadata of a record.</summary>
+    public static RecordInfo From(MemoryRecord record) => new(record.Id, record.Scope.Author, record.Envelope.Bytes.Length, record.Route, record is ItemRecord);
+
+    /// <summary>Returns the sum of the records' fingerprint parts. Equal sets have equal fingerprints.</summary>
+    public static ulong GetFingerprint(IEnumerable<RecordInfo> records) => records.Aggregate(0UL, (sum, record) => sum + record.FingerprintPart);
 }
 
 /// <summary>The in-memory metadata of a note. The note's text stays on disk.</summary>

@@ -25,9 +25,7 @@ internal static class PrefixSearch
         new()
         {
             Prefixes = { request.Terms.Select(term => term >> HiddenBits).Distinct().Take(MemoryLimits.MaxPrefixes).Order() },
-            Vnodes = { request.Vnodes },
-            Uncounted = { request.Uncounted },
-            Searched = { request.Searched },
+            Author = request.Author,
             Limit = MaxNotes,
         };
 

@@ -25,8 +25,39 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
     /// <summary>Makes the records of one vnode (a storage partition) available to searches, after its actor has loaded them.</summary>
     public void Open(int vnode, MemorySet records) => Volatile.Write(ref _records[vnode], records);
 
-    /// <summary>Returns the number of records that this peer stores for a vnode.</summary>
-    public int CountRecords(int vnode) => Volatile.Read(ref _records[vnode])?.Count ?? 0;
+    /// <summary>Returns the records of a vnode, or null if this peer has none or has not loaded them yet.</summary>
+    public MemorySet? Find(int vnode) => Volatile.Read(ref _records[vnode]);
+
+    /// <summary>Returns the records of every loaded vnode.</summary>
+    public IEnumerable<(int Vnode, MemorySet Records)> GetVnodes() =>
+        Enumerable.Range(0, MemoryLimits.VnodeCount).Where(vnode => Find(vnode) is not null).Select(vnode => (vnode, Find(vnode)!));
+
+    /// <summary>Returns the fingerprints of an author's records. Only the author receives those of its unpublished records.</summary>
+    public MemoryDigestReply GetDigests(string author, bool isAuthor)
+    {
+        var digests = GetVnodes()
+            .Select(vnode => (vnode.Vnode, Fingerprints: vnode.Records.GetFingerprints(author)))
+            .Where(vnode => vnode.Fingerprints.Published != 0 || (isAuthor && vnode.Fingerprints.Unpublished != 0))
+            .Select(vnode => new VnodeDigest
+            {
+                Number = (uint)vnode.Vnode,
+                Published = vnode.Fingerprints.Published,
+                Unpublished = isAuthor ? vnode.Fingerprints.Unpublished : 0,
+            });
+        return new MemoryDigestReply { Vnodes = { digests } };
+    }
+
+    /// <summary>Returns the requested ids that this peer does not store.</summary>
+    public MemoryMissingReply FindMissing(MemoryMissingRequest request) =>
+        new() { Ids = { request.Ids.Where(id => Find((int)request.Vnode)?.Contains(Convert.ToHexStringLower(id.Span)) != true) } };
+
+    /// <summary>Returns one record. A stranger receives only published records.</summary>
+    public MemoryGetReply Get(MemoryGetRequest request, bool isTrusted) =>
+        Find((int)request.Vnode)?.FindRecord(Convert.ToHexStringLower(request.Id.Span)) is { } record
+        && (isTrusted || record.Route == RecordRoute.Ring)
+        && store.Find((int)request.Vnode, [record.Id]) is [var envelope]
+            ? new MemoryGetReply { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) }
+            : new MemoryGetReply();
 
     /// <summary>Searches the notes that this peer hosts and returns the best matches as a reply message.</summary>
     /// <param name="request">The search request.</param>
@@ -36,13 +67,16 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
     {
         var nowMs = (ulong)time.GetUtcNow().ToUnixTimeMilliseconds();
         var filter = new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs);
-        var vnodes = new QueriedVnodes(
-            request.Vnodes.Select(vnode => (int)vnode),
-            request
-                .Uncounted.Select(vnode => (int)vnode)
-                .Where((vnode, i) => i >= request.Searched.Count || Volatile.Read(ref _records[vnode])?.Fingerprint != request.Searched[i])
-        );
-        bool IsVisible(NoteInfo note) => (isTrusted || note.IsPublished) && note.Matches(filter, nowMs);
+        var searched = isTrusted ? request.Uncounted.Select(vnode => (int)vnode).Zip(request.Searched).ToList() : [];
+        var vnodes =
+            searched.Count == 0
+                ? QueriedVnodes.All
+                : new QueriedVnodes(
+                    Enumerable.Range(0, MemoryLimits.VnodeCount).Except(searched.Select(vnode => vnode.First)),
+                    searched.Where(vnode => Find(vnode.First)?.Fingerprint != vnode.Second).Select(vnode => vnode.First)
+                );
+        bool IsVisible(NoteInfo note) =>
+            (isTrusted || note.IsPublished) && note.Matches(filter, nowMs) && (request.Author.Length == 0 || request.Author == note.Scope.Author);
 
         if (request.Prefixes.Count > 0)
         {
@@ -79,5 +113,5 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
         return new MemoryRecallReply { Candidates = { candidates } };
     }
 
-    private string? GetReplacementId(NoteInfo note) => Volatile.Read(ref _records[note.Scope.Vnode])?.GetReplacementId(note);
+    private string? GetReplacementId(NoteInfo note) => Find(note.Scope.Vnode)?.GetReplacementId(note);
 }

@@ -1,21 +1,15 @@
 using Akka.Actor;
-using Akka.Event;
-using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
 /// The actor that manages this peer's replica of one vnode (a partition of the distributed memory). It stores the vnode's records and adds their text to the
-/// peer's full-text index. Records are acknowledged once they are on disk, and missing records are fetched from other replicas.
+/// peer's full-text index. Records are acknowledged once they are on disk.
 /// </summary>
 internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 {
@@ -28,10 +22,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
     private readonly MemoryServices _services;
     private readonly StorageQuota _quota;
     private readonly MemorySet _records;
-    private readonly SyncSchedule _schedule = new();
-    private readonly CancellationTokenSource _stopping = new();
     private readonly IActorRef _writeFailures;
-    private readonly ILoggingAdapter _log = Context.GetLogger();
 
     public MemoryShardActor(int vnode, MemoryServices services, StorageQuota quota)
     {
@@ -41,51 +32,24 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         services.LocalReplicas.Index.Clear(vnode);
         _records = new MemorySet(services.Tokenizer, item => item.Item.Open, services.LocalReplicas.Index);
         Receive<ShardMessages.Put>(OnPut);
-        Receive<ShardMessages.Compare>(compare =>
-            Sender.Tell(SetReconciliation.CreateReply(compare.Request, _records.Ids, (ids, maxBytes) => Find(ids, maxBytes, compare.IsTrusted)))
-        );
-        Receive<ShardMessages.FindMissing>(missing =>
-            Sender.Tell(new MemoryMissingReply { Ids = { missing.Request.Ids.Where(id => !_records.Contains(Convert.ToHexStringLower(id.Span))) } })
-        );
-        Receive<ShardMessages.Pull>(pull =>
-        {
-            _schedule.Add(pull.Peer);
-            PullNext();
-        });
-        Receive<Pulled>(OnPulled);
-        Receive<ShardMessages.Drop>(drop =>
-        {
-            // The records may have changed since the drop was requested.
-            if (drop.Content == Content)
-            {
-                Remove([.. _records.Published]);
-            }
-        });
+        Receive<ShardMessages.Drop>(drop => Remove(drop.Ids));
         Receive<ExpiryDue>(_ => Expire());
         Receive<WriteFailed>(failed => throw new IOException($"Failed to write storage partition {_vnode}; reloading it.", failed.Cause));
     }
-
-    private VnodeContent Content => new(_records.PublishedCount, _records.Fingerprint);
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
         _records.Load([.. _services.Store.Load(_vnode).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>()]);
+        _records.SavedFingerprint = _records.Fingerprint;
         _services.LocalReplicas.Open(_vnode, _records);
-        Context.Parent.Tell(new ShardMessages.Changed(_vnode, Content, HasChanged: false));
         Timers.StartPeriodicTimer(nameof(ExpiryDue), ExpiryDue.Instance, TimeSpan.Zero, ExpiryInterval);
-    }
-
-    protected override void PostStop()
-    {
-        _stopping.Cancel();
-        _stopping.Dispose();
     }
 
     private void OnPut(ShardMessages.Put put)
     {
-        var (added, removed, now, before) = (new List<SignedEnvelope>(), new List<string>(), _services.Time.GetUtcNow(), Content);
+        var (added, removed, now) = (new List<SignedEnvelope>(), new List<string>(), _services.Time.GetUtcNow());
         var groups = put
             .Records.Where(record => !_records.Contains(record.Id) && (record is not ItemRecord item || !(item.IsExpired(now) || _records.HasForgotten(item))))
             .GroupBy(record => (record.Scope.Author, AreNotes: record is ItemRecord));
@@ -114,8 +78,6 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
             removed.AddRange(deleted.Select(note => note.Id));
         }
 
-        NotifyIfChanged(before);
-
         // Write even if all records were already present. An earlier write of them may still be in flight, and writes complete in order.
         ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, added, removed)), Sender, refusal);
     }
@@ -124,33 +86,38 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
     private void Expire()
     {
         var now = (ulong)_services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        Remove([.. _records.Notes.Where(note => note.ExpiresMs != 0 && note.ExpiresMs <= now).Select(note => (note.Id, note.Scope.Author, note.Bytes))]);
+        Remove([.. _records.Notes.Where(note => note.ExpiresMs != 0 && note.ExpiresMs <= now).Select(note => note.Id)]);
     }
 
-    private void Remove(IReadOnlyList<(string Id, string Author, int Bytes)> records)
+    private void Remove(IReadOnlyList<string> ids)
     {
+        var records = ids.Select(_records.FindRecord).OfType<RecordInfo>().ToList();
         if (records.Count == 0)
         {
             return;
         }
 
-        var before = Content;
-        foreach (var (id, author, bytes) in records)
+        foreach (var record in records)
         {
-            _records.Remove(id);
-            _quota.Add(author, -StorageUsage.Of(bytes, 1));
+            _records.Remove(record.Id);
+            _quota.Add(record.Author, -StorageUsage.Of(record.Bytes, 1));
         }
 
         ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, [], [.. records.Select(record => record.Id)])), ActorRefs.Nobody);
-        NotifyIfChanged(before);
     }
 
     /// <summary>Replies to the caller once a write has completed. Until then, the change exists in memory but not yet on disk.</summary>
-    private void ReplyAfterWrite(Task write, IActorRef caller, Refusal? refusal = null) =>
+    private void ReplyAfterWrite(Task write, IActorRef caller, Refusal? refusal = null)
+    {
+        var fingerprint = _records.Fingerprint;
         write.PipeTo(
             caller,
             Self,
-            () => refusal ?? (object)Akka.Done.Instance,
+            () =>
+            {
+                _records.SavedFingerprint = fingerprint;
+                return refusal ?? (object)Akka.Done.Instance;
+            },
             e =>
             {
                 if (e is DatabaseException)
@@ -163,82 +130,12 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                 return new Refusal(ErrorCodes.JournalFailed, "The peer that hosts the replica could not write to its disk.");
             }
         );
-
-    private (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxBytes, bool isTrusted)
-    {
-        var (found, bytes) = (new List<SignedEnvelope>(), 0);
-        for (var i = 0; i < ids.Count; i++)
-        {
-            var id = Convert.ToHexStringLower(ids[i]);
-            if (!(isTrusted || _records.IsPublished(id)) || _services.Store.Find(_vnode, [id]) is not [var envelope])
-            {
-                continue;
-            }
-
-            bytes += envelope.Bytes.Length;
-            if (bytes > maxBytes && found.Count > 0)
-            {
-                return (found, i);
-            }
-
-            found.Add(envelope);
-        }
-
-        return (found, ids.Count);
-    }
-
-    private void PullNext()
-    {
-        if (_schedule.Begin() is { } peer)
-        {
-            PullAsync(peer, _records.Ids, Context.Parent, _stopping.Token)
-                .PipeTo(Self, success: failure => new Pulled(peer, failure), failure: e => new Pulled(peer, e.Message));
-        }
-    }
-
-    private Task<string?> PullAsync(PeerId peer, IdSet localIds, IActorRef replicaHost, CancellationToken cancellationToken) =>
-        _services.SyncClient.PullAsync(
-            peer,
-            new SetReconciliation(_vnode.ToString(System.Globalization.CultureInfo.InvariantCulture), localIds),
-            async (envelopes, wasWanted) =>
-            {
-                var records = envelopes
-                    .Select(bytes => MemoryRecord.Open(bytes, out _))
-                    .OfType<MemoryRecord>()
-                    .Where(record => wasWanted(record.Id) && record.Scope.Vnode == _vnode && record.Route == RecordRoute.Ring)
-                    .ToList();
-                return records.Count == 0
-                    || await replicaHost.Ask<object>(new ShardMessages.Put(_vnode, records), MemoryServices.Timeout, cancellationToken).ConfigureAwait(false)
-                        is Akka.Done;
-            },
-            cancellationToken
-        );
-
-    private void OnPulled(Pulled pulled)
-    {
-        _schedule.End();
-        if (pulled.Failure is not null)
-        {
-            _log.Info("Failed to sync vnode {0} with {1}: {2}", _vnode, pulled.Peer, pulled.Failure);
-        }
-
-        PullNext();
-    }
-
-    private void NotifyIfChanged(VnodeContent before)
-    {
-        if (Content != before)
-        {
-            Context.Parent.Tell(new ShardMessages.Changed(_vnode, Content, HasChanged: true));
-        }
     }
 
     private sealed record ExpiryDue
     {
         public static ExpiryDue Instance { get; } = new();
     }
-
-    private sealed record Pulled(PeerId Peer, string? Failure);
 
     private sealed record WriteFailed(Exception Cause);
 }

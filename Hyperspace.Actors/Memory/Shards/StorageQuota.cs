@@ -22,9 +22,6 @@ internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDire
     // The write-ahead log, its index and the empty tables.
     private const long FileOverheadBytes = NoteStore.MaxIdleLogBytes + (64 * 1024);
 
-    // With less free space, fetching strangers' notes is not worth the traffic.
-    private const long MinFreeBytes = 16 * 1024;
-
     private readonly Lock _gate = new();
     private readonly List<StorageGrant> _grants = [];
     private readonly Dictionary<string, StorageUsage> _usageByAuthor = new(StringComparer.Ordinal);
@@ -82,16 +79,6 @@ internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDire
             }
 
             return refusal;
-        }
-    }
-
-    /// <summary>Returns whether there is space for more notes of strangers.</summary>
-    public bool HasSpaceForStrangers(DateTimeOffset now)
-    {
-        lock (_gate)
-        {
-            Reclassify(now);
-            return FitsStrangerQuota(MinFreeBytes, areNotes: true);
         }
     }
 

@@ -1,0 +1,68 @@
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Memory;
+
+/// <summary>
+/// Sends one request to several replicas in order of preference. The next replica is added when a request fails, or when it takes longer than
+/// <see cref="RoundTrips.GetHedgeDelay(ISwitch, PeerId)"/>. A late request stays in flight and still counts. This type is not thread-safe.
+/// </summary>
+/// <param name="services">The shared memory services.</param>
+/// <param name="peers">The replicas, in order of preference.</param>
+/// <param name="send">Sends the request to a replica. Failures are returned instead of thrown.</param>
+/// <param name="isSuccess">Returns whether a result is a success.</param>
+internal sealed class HedgedRequests<T>(MemoryServices services, IReadOnlyList<PeerId> peers, Func<PeerId, Task<T>> send, Func<T, bool> isSuccess)
+{
+    private readonly List<InFlightRequest> _inFlight = [];
+    private readonly List<(PeerId Peer, T Result)> _results = [];
+    private readonly long _started = services.Time.GetTimestamp();
+    private int _next;
+    private int _successes;
+
+    /// <summary>Returns whether the second peer may stand in for the first peer while that one is late.</summary>
+    public Func<PeerId, PeerId, bool> CanHedge { get; init; } = (_, _) => true;
+
+    /// <summary>Returns the time after which a request to a peer is late.</summary>
+    public Func<PeerId, TimeSpan> GetDelay { get; init; } = services.Network.GetHedgeDelay;
+
+    /// <summary>The results so far, in order of arrival.</summary>
+    public IReadOnlyList<(PeerId Peer, T Result)> Results => _results;
+
+    /// <summary>Sends requests and waits for them. A later call continues with the requests that are still in flight.</summary>
+    /// <param name="wanted">The number of successes to send requests for.</param>
+    /// <param name="required">The number of successes to wait for. The method also returns when no replica is left.</param>
+    /// <param name="waitUntilLate">Whether to also wait for the remaining requests until they are late.</param>
+    /// <param name="cancellationToken">A token that cancels the wait.</param>
+    public async Task RunAsync(int wanted, int required, bool waitUntilLate, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            foreach (var request in _inFlight.FindAll(request => request.Response.IsCompleted))
+            {
+                _inFlight.Remove(request);
+                _results.Add((request.Peer, await request.Response.ConfigureAwait(false)));
+                _successes += isSuccess(_results[^1].Result) ? 1 : 0;
+            }
+
+            var now = services.Time.GetElapsedTime(_started);
+            while (_next < peers.Count && _successes + _inFlight.Count(request => request.LateAt > now || !CanHedge(request.Peer, peers[_next])) < wanted)
+            {
+                var peer = peers[_next++];
+                _inFlight.Add(new InFlightRequest(peer, now + GetDelay(peer), send(peer)));
+            }
+
+            var remaining = _inFlight.Where(request => request.LateAt > now).Min(request => (TimeSpan?)(request.LateAt - now));
+            if (_inFlight.Count == 0 || (_successes >= required && (!waitUntilLate || remaining is null)))
+            {
+                return;
+            }
+
+            // Timers round down to milliseconds.
+            var timeout = remaining + TimeSpan.FromMilliseconds(1) ?? Timeout.InfiniteTimeSpan;
+            Task next = Task.WhenAny(_inFlight.Select(request => request.Response)).WaitAsync(timeout, services.Time, cancellationToken);
+            await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    private sealed record InFlightRequest(PeerId Peer, TimeSpan LateAt, Task<T> Response);
+}

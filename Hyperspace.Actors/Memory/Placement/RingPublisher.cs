@@ -1,0 +1,74 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Search;
+
+namespace Hyperspace.Actors.Memory.Placement;
+
+/// <summary>Publishes this peer's ring record and term lists when they change, and renews them daily. This type is thread-safe.</summary>
+/// <param name="identity">This peer's identity.</param>
+/// <param name="clock">The clock for envelope timestamps.</param>
+/// <param name="index">The index.</param>
+/// <param name="tokenizer">Splits notes into search terms.</param>
+internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, IIndex index, SearchTokenizer tokenizer)
+{
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromDays(1);
+
+    private readonly Lock _gate = new();
+    private PlacementRing? _ring;
+    private IReadOnlyList<uint> _terms = [];
+    private DateTimeOffset _nextRenewal;
+
+    /// <summary>Publishes the records that have changed. Returns the ring record if it was published, or otherwise null.</summary>
+    /// <param name="ring">This peer's ring.</param>
+    /// <param name="notes">The texts of this peer's public notes, newest first. A peer that has never had any publishes nothing.</param>
+    /// <param name="now">The current time.</param>
+    public SignedEnvelope? Publish(PlacementRing ring, IReadOnlyList<string> notes, DateTimeOffset now)
+    {
+        lock (_gate)
+        {
+            if (notes.Count == 0 && _ring is null)
+            {
+                return null;
+            }
+
+            var isRenewal = now >= _nextRenewal;
+            _nextRenewal = isRenewal ? now + RenewalInterval : _nextRenewal;
+            var record = isRenewal || ring != _ring ? RingRecords.SealRing(identity, ring.Members, clock.Next()) : null;
+            if (record is not null)
+            {
+                index.Publish(record);
+            }
+
+            var ranked = notes.SelectMany(note => tokenizer.CountWords(note).Terms.Keys).CountBy(term => term).OrderByDescending(term => term.Value);
+            var terms = SelectTerms(isRenewal ? [] : _terms, [.. ranked.Select(term => term.Key)]);
+            for (var slot = 0; slot * RingRecords.TermsPerList < Math.Max(terms.Count, _terms.Count); slot++)
+            {
+                if (isRenewal || !GetList(terms, slot).SequenceEqual(GetList(_terms, slot)))
+                {
+                    index.Publish(RingRecords.SealTerms(identity, slot, GetList(terms, slot), clock.Next()));
+                }
+            }
+
+            (_ring, _terms) = (ring, terms);
+            return record;
+        }
+    }
+
+    // Each published term costs a lookup in a large network, so a term keeps its position while any note contains it.
+    private static List<uint> SelectTerms(IReadOnlyList<uint> published, IReadOnlyList<uint> ranked)
+    {
+        var (inUse, unpublished) = (ranked.ToHashSet(), new Queue<uint>(ranked.Except(published)));
+        var kept = new List<uint>();
+        foreach (var term in published)
+        {
+            if (inUse.Contains(term) || unpublished.Count > 0)
+            {
+                kept.Add(inUse.Contains(term) ? term : unpublished.Dequeue());
+            }
+        }
+
+        return [.. kept.Concat(unpublished).Take(MemoryLimits.MaxIndexedTerms)];
+    }
+
+    private static IEnumerable<uint> GetList(IReadOnlyList<uint> terms, int slot) => terms.Skip(slot * RingRecords.TermsPerList).Take(RingRecords.TermsPerList);
+}

@@ -1,0 +1,109 @@
+using System.Globalization;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.PubSub;
+
+namespace Hyperspace.Actors.Memory.Placement;
+
+/// <summary>Defines the two public records that lead to an author's public notes: the ring record and the term list.</summary>
+internal static class RingRecords
+{
+    /// <summary>The number of terms in one term list. An author has several lists, so that a new term republishes only a few others.</summary>
+    public const int TermsPerList = 16;
+
+    private const int MaxBytes = 1024;
+
+    /// <summary>The index rules for ring records.</summary>
+    public static IndexKind RingKind { get; } =
+        new(EnvelopeTypes.MemoryRing, (envelope, _) => ReadMembers(envelope) is null ? null : new IndexPlacement(GetKey(envelope.Author)))
+        {
+            MaxAge = MemoryLimits.RingRecordLifetime,
+            MaxRecordBytes = MaxBytes,
+            MaxRecordsPerKey = 4,
+        };
+
+    /// <summary>The index rules for term lists.</summary>
+    public static IndexKind TermsKind { get; } =
+        new(EnvelopeTypes.MemoryTerms, (envelope, _) => PlaceTerms(envelope))
+        {
+            MaxAge = MemoryLimits.RingRecordLifetime,
+            MaxRecordBytes = MaxBytes,
+            MaxRecordsPerKey = 64,
+        };
+
+    /// <summary>The parser and validator for the topics under <see cref="Topics.Memory"/>.</summary>
+    public static RecordTopic<SignedEnvelope> Topic { get; } = new(Read);
+
+    /// <summary>Returns the index key of an author's ring record.</summary>
+    public static IndexKey GetKey(PeerId author) => IndexKey.For("memory-ring", author.ToString());
+
+    /// <summary>Returns the index key of a search term.</summary>
+    public static IndexKey GetTermKey(uint term) => IndexKey.For("memory-term", term.ToString("x8", CultureInfo.InvariantCulture));
+
+    /// <summary>Signs a ring record.</summary>
+    public static SignedEnvelope SealRing(PeerIdentity author, IEnumerable<PeerId> members, HybridTime time) =>
+        SignedEnvelope.Seal(
+            author.Keys,
+            EnvelopeTypes.MemoryRing,
+            new MemoryRing { Members = { members.Select(member => ByteString.CopyFrom(member.Bytes.Span)) } }.ToByteArray(),
+            time
+        );
+
+    /// <summary>Signs a term list.</summary>
+    public static SignedEnvelope SealTerms(PeerIdentity author, int slot, IEnumerable<uint> terms, HybridTime time) =>
+        SignedEnvelope.Seal(
+            author.Keys,
+            EnvelopeTypes.MemoryTerms,
+            new MemoryTerms { Slot = (uint)slot, Keys = { terms.Select(term => GetTermKey(term).Value) } }.ToByteArray(),
+            time
+        );
+
+    /// <summary>Returns the members in a ring record, or null if the envelope is not a valid ring record.</summary>
+    public static IReadOnlyList<PeerId>? ReadMembers(SignedEnvelope envelope)
+    {
+        try
+        {
+            return
+                envelope.Type == EnvelopeTypes.MemoryRing
+                && MemoryRing.Parser.ParseFrom(envelope.Payload.Span).Members is { Count: <= MemoryLimits.RingSize } members
+                ? [.. members.Select(member => PeerId.FromBytes(member.Span))]
+                : null;
+        }
+        catch (Exception e) when (e is InvalidProtocolBufferException or FormatException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope)
+    {
+        try
+        {
+            return
+                MemoryTerms.Parser.ParseFrom(envelope.Payload.Span) is { Slot: < MemoryLimits.MaxIndexedTerms / TermsPerList, Keys.Count: <= TermsPerList } list
+                ? new IndexPlacement(GetKey(envelope.Author), list.Slot.ToString(CultureInfo.InvariantCulture))
+                {
+                    Terms = [.. list.Keys.Distinct().Select(key => new IndexKey(key))],
+                }
+                : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out SignedEnvelope? record)
+    {
+        var envelope = data.Length <= MaxBytes ? SignedEnvelope.Open(data, now, out _) : null;
+        record = envelope is not null && topic == Topics.MemoryFor(envelope.Author.ToString()) && ReadMembers(envelope) is not null ? envelope : null;
+        return record is not null ? Validation.Accept
+            : topic == Topics.Memory && SignedEnvelope.Open(data, now, out _) is not null ? Validation.Ignore // Earlier versions announce themselves here.
+            : Validation.Reject;
+    }
+}
