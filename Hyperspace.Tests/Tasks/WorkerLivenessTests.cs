@@ -24,15 +24,15 @@ public class WorkerLivenessTests
     {
         var roundTrip = TimeSpan.FromMilliseconds(milliseconds);
         var interval = WorkerHeartbeats.GetInterval(roundTrip, TimeSpan.Zero);
-        Assert.InRange((interval + WorkerHeartbeats.GetTimeout(roundTrip, interval)) / roundTrip, 8, 9);
+        Assert.InRange((interval + WorkerHeartbeats.GetTimeout(roundTrip, interval)) / roundTrip, 6.9, 7.1);
     }
 
     [Theory]
     [InlineData(1, 0, 10)]
-    [InlineData(100, 0, 2)]
+    [InlineData(100, 0, 1.5)]
     [InlineData(100, 40, 10)]
     [InlineData(100, 3600, 60)]
-    public void Heartbeat_timeout_has_floors_and_grows_with_the_age_of_the_step(int roundTripMs, int ageSeconds, int seconds) =>
+    public void Heartbeat_timeout_has_floors_and_grows_with_the_age_of_the_step(int roundTripMs, int ageSeconds, double seconds) =>
         Assert.Equal(TimeSpan.FromSeconds(seconds), WorkerHeartbeats.GetTimeout(TimeSpan.FromMilliseconds(roundTripMs), TimeSpan.FromSeconds(ageSeconds)));
 
     [Theory]
@@ -43,7 +43,7 @@ public class WorkerLivenessTests
     {
         using var stop = new CancellationTokenSource();
         var rpc = new ScriptedRpc((_, _) => status is { } error ? throw new RpcException(error, "No.") : Task.CompletedTask);
-        var lost = new WorkerHeartbeats(rpc, _ => RoundTrip, _time).WaitUntilLostAsync(Worker, TimeSpan.Zero, stop.Token);
+        var lost = new WorkerHeartbeats(rpc, _ => RoundTrip, _ => false, _time).WaitUntilLostAsync(Worker, TimeSpan.Zero, stop.Token);
         await AdvanceUntilAsync(() => lost.IsCompleted || rpc.Calls > 5);
         Assert.False(lost.IsCompleted);
         await stop.CancelAsync();
@@ -53,7 +53,7 @@ public class WorkerLivenessTests
     public async Task Silent_worker_is_lost_but_not_by_one_long_pause_of_the_caller()
     {
         var rpc = new ScriptedRpc((_, stop) => new TaskCompletionSource().Task.WaitAsync(stop));
-        var alive = new WorkerHeartbeats(rpc, _ => RoundTrip, _time).IsAliveAsync(Worker, TimeSpan.Zero, CancellationToken.None);
+        var alive = new WorkerHeartbeats(rpc, _ => RoundTrip, _ => false, _time).IsAliveAsync(Worker, TimeSpan.Zero, CancellationToken.None);
         _time.Advance(TimeSpan.FromHours(1));
         Assert.False(alive.IsCompleted);
         await AdvanceUntilAsync(() => alive.IsCompleted);
@@ -61,10 +61,20 @@ public class WorkerLivenessTests
     }
 
     [Fact]
+    public async Task Worker_whose_data_still_arrives_is_lost_only_after_the_maximum_timeout()
+    {
+        var time = new SkippingClock();
+        var rpc = new ScriptedRpc((_, stop) => new TaskCompletionSource().Task.WaitAsync(stop));
+        var heartbeats = new WorkerHeartbeats(rpc, _ => RoundTrip, _ => true, time);
+        Assert.True(await heartbeats.WaitUntilLostAsync(Worker, TimeSpan.Zero, CancellationToken.None).WaitAsync(HangGuard.Timeout));
+        Assert.InRange(time.GetElapsedTime(0), TaskLimits.MaxHeartbeatTimeout, 2 * TaskLimits.MaxHeartbeatTimeout);
+    }
+
+    [Fact]
     public async Task Heartbeat_is_repeated_after_a_broken_connection()
     {
         var rpc = new ScriptedRpc((call, _) => call < 3 ? throw new RpcException(RpcStatus.Unavailable, "No.") { IsUnsent = true } : Task.CompletedTask);
-        var alive = new WorkerHeartbeats(rpc, _ => RoundTrip, _time).IsAliveAsync(Worker, TimeSpan.Zero, CancellationToken.None);
+        var alive = new WorkerHeartbeats(rpc, _ => RoundTrip, _ => false, _time).IsAliveAsync(Worker, TimeSpan.Zero, CancellationToken.None);
         await AdvanceUntilAsync(() => alive.IsCompleted);
         Assert.True(await alive);
     }
@@ -97,6 +107,22 @@ public class WorkerLivenessTests
             _time.Advance(TimeSpan.FromMinutes(1));
             return condition();
         });
+
+    /// <summary>A clock that jumps to the due time of each timer and fires the timer immediately.</summary>
+    private sealed class SkippingClock : TimeProvider
+    {
+        private long _ticks;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Interlocked.Read(ref _ticks);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Interlocked.Add(ref _ticks, dueTime.Ticks);
+            return System.CreateTimer(callback, state, TimeSpan.Zero, period);
+        }
+    }
 
     private sealed class ScriptedRpc(Func<int, CancellationToken, Task> respond) : IRpc
     {

@@ -28,7 +28,7 @@ internal static class TaskLimits
     public const int MaxConcurrentWork = 1_024;
 
     /// <summary>The number of round trips without a response to a heartbeat after which a worker counts as lost.</summary>
-    public const int HeartbeatRoundTrips = 6;
+    public const int HeartbeatRoundTrips = 5;
 
     /// <summary>The maximum number of offers that a caller publishes for one task type within <see cref="OfferWindow"/>.</summary>
     public const int MaxOffersSent = 4;
@@ -43,7 +43,7 @@ internal static class TaskLimits
     public static readonly TimeSpan OfferBudgetWindow = TimeSpan.FromHours(6);
 
     /// <summary>The minimum timeout of a heartbeat.</summary>
-    public static readonly TimeSpan MinHeartbeatTimeout = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan MinHeartbeatTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>The minimum timeout of a heartbeat to a worker on the same machine or local network, where a pause usually means load.</summary>
     public static readonly TimeSpan MinLocalHeartbeatTimeout = TimeSpan.FromSeconds(10);

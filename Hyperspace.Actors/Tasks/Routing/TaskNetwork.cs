@@ -45,7 +45,13 @@ internal sealed class TaskNetwork(
     private readonly Lock _sentOffersLock = new();
 
     /// <summary>The detector of lost workers.</summary>
-    public WorkerHeartbeats Heartbeats { get; } = new(rpc, network.EstimateRoundTrip, time);
+    public WorkerHeartbeats Heartbeats { get; } =
+        new(
+            rpc,
+            network.EstimateRoundTrip,
+            peer => (network.ConnectedPeers.Contains(peer) || network.LimitedPeers.Contains(peer)) && !network.IsUnresponsive(peer),
+            time
+        );
 
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => identity.PeerId;

@@ -11,8 +11,9 @@ namespace Hyperspace.Actors.Tasks.Routing;
 /// </summary>
 /// <param name="rpc">The RPC service.</param>
 /// <param name="getRoundTrip">Returns the estimated round-trip time to a peer.</param>
+/// <param name="isReceiving">Returns whether data still arrives from a peer. A heartbeat can be stuck behind a large result on a slow link.</param>
 /// <param name="time">The time provider.</param>
-internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRoundTrip, TimeProvider time)
+internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRoundTrip, Func<PeerId, bool> isReceiving, TimeProvider time)
 {
     // A timeout is waited out in slices, so that a pause of this process uses up only one of them.
     private const int Slices = 8;
@@ -31,20 +32,32 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
             TaskLimits.MaxHeartbeatTimeout
         );
 
-    /// <summary>Sends heartbeats to a worker. Returns true when one of them times out, or false if the step ends between two heartbeats.</summary>
+    /// <summary>Sends heartbeats to a worker. Returns true when the worker is lost, or false if the step ends between two heartbeats.</summary>
     /// <param name="worker">The worker's peer.</param>
     /// <param name="age">The time for which the step has already run.</param>
     /// <param name="cancellationToken">Canceled when the step ends.</param>
     public async Task<bool> WaitUntilLostAsync(PeerId worker, TimeSpan age, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        do
+        var respondedAt = started;
+        while (true)
         {
             // Nearly every step ends during this delay, and an exception would slow down each of them.
             await Task.Delay(GetInterval(getRoundTrip(worker), GetAge()), time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        } while (!cancellationToken.IsCancellationRequested && await IsAliveAsync(worker, GetAge(), cancellationToken).ConfigureAwait(false));
+            if (cancellationToken.IsCancellationRequested)
+            {
+                return false;
+            }
 
-        return !cancellationToken.IsCancellationRequested;
+            if (await IsAliveAsync(worker, GetAge(), cancellationToken).ConfigureAwait(false))
+            {
+                respondedAt = time.GetTimestamp();
+            }
+            else if (!isReceiving(worker) || time.GetElapsedTime(respondedAt) >= TaskLimits.MaxHeartbeatTimeout)
+            {
+                return true;
+            }
+        }
 
         TimeSpan GetAge() => age + time.GetElapsedTime(started);
     }
