@@ -22,7 +22,12 @@ internal sealed class HostileNeighbor : IAsyncDisposable
     {
         _target = target;
         _switch = new Libp2pSwitch(new SwitchOptions { KeyPair = Keys });
-        _switch.Handle(MeshSub, CountAsync);
+
+        // The target proposes the newest version without waiting. After a rejection, it would drop this peer, which runs no Hyperspace protocol.
+        foreach (var protocol in GossipSubProtocol.Ids)
+        {
+            _switch.Handle(protocol, CountAsync);
+        }
     }
 
     public KeyPair Keys { get; } = KeyPair.Generate();
