@@ -160,9 +160,6 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
         return reply;
     }
 
-    /// <summary>Creates the sync reply to send when this peer has no records in the set.</summary>
-    public static SetSyncReply CreateEmptyReply(SetSyncRequest request) => CreateReply(request, IdSet.Empty, (ids, _) => ([], ids.Count));
-
     /// <summary>Returns true if the request is well-formed and within the limits. The set name is not checked.</summary>
     public static bool IsValid(SetSyncRequest request) =>
         request.Prefixes.Count <= MaxPrefixes
