@@ -13,6 +13,11 @@ namespace Hyperspace.Actors.Indexing;
 /// <param name="time">The time provider.</param>
 internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUnreachable, TimeProvider time)
 {
+    /// <summary>The lowest round-trip time that is assumed for a new peer, because the measured peers may all be on the local network.</summary>
+    public static readonly TimeSpan MinAssumedRoundTrip = TimeSpan.FromMilliseconds(150);
+
+    private const int SampledNeighbors = 15;
+
     /// <summary>Runs an operation until it finishes or times out.</summary>
     /// <param name="operation">The operation.</param>
     /// <param name="timeout">The time after which the operation ends with its results so far.</param>
@@ -23,6 +28,7 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
         var events = Channel.CreateUnbounded<Action?>();
         using var deadline = time.CreateTimer(_ => events.Writer.TryWrite(null), null, timeout, Timeout.InfiniteTimeSpan);
         var (lookup, unreachable, isOnline) = (operation.Lookup, new List<PeerId>(), false);
+        TimeSpan? typical = null;
         while (true)
         {
             foreach (var step in lookup.Next())
@@ -46,7 +52,9 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
 
         async Task SendAsync(IndexStep step, IndexRequest request)
         {
-            var delay = network.GetHedgeDelay(step.Peer);
+            var delay = network.GetRoundTripTime(step.Peer) is null
+                ? RoundTrips.GetHedgeDelay(typical ??= GetTypicalRoundTrip(), isConnected: false)
+                : network.GetHedgeDelay(step.Peer);
             using var hedge = time.CreateTimer(_ => events.Writer.TryWrite(() => lookup.OnSlow(step)), null, delay, Timeout.InfiniteTimeSpan);
             var (reply, isUnsent) = await CallAsync(step.Peer, operation.Method, request, IndexReply.Parser, CancellationToken.None).ConfigureAwait(false);
             events.Writer.TryWrite(() =>
@@ -84,5 +92,12 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
         {
             return (null, e is RpcException { IsUnsent: true, Status: RpcStatus.Unavailable or RpcStatus.DeadlineExceeded });
         }
+    }
+
+    // The median of the neighbors reflects this peer's own link, which dominates on mobile and satellite connections.
+    private TimeSpan GetTypicalRoundTrip()
+    {
+        var samples = network.ConnectedPeers.Take(SampledNeighbors).Select(network.EstimateRoundTrip).Order().ToList();
+        return samples.Count > 0 && samples[samples.Count / 2] is var median && median > MinAssumedRoundTrip ? median : MinAssumedRoundTrip;
     }
 }

@@ -40,10 +40,10 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
     /// <summary>Adds a key with the known peers that are closest to it.</summary>
     /// <param name="key">The key.</param>
     /// <param name="seeds">The peers to start with.</param>
-    /// <param name="isNear">Whether the seeds probably include the key's closest peers, so that they are asked together immediately.</param>
-    public void AddKey(IndexKey key, IEnumerable<IndexContact> seeds, bool isNear)
+    /// <param name="nearDistance">The distance within which a peer is probably a replica. Once such a peer is known, the closest are asked together.</param>
+    public void AddKey(IndexKey key, IEnumerable<IndexContact> seeds, ulong nearDistance)
     {
-        var target = _targets[key] = new Target(key) { IsNear = isNear };
+        var target = _targets[key] = new Target(key, nearDistance);
         AddCandidates(target, seeds);
     }
 
@@ -119,7 +119,7 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
         // A slow peer is awaited only while nobody has responded.
         var isExhausted = responded == closest.Count && (target.Responses > 0 || !target.Candidates.Exists(c => c.Status == Status.Slow));
         target.IsFinished = target.Hits >= hitsToFinish || responded >= quorum || isExhausted;
-        target.IsNear |= closest is [{ Status: Status.Responded }, ..];
+        target.IsNear |= closest is [var first, ..] && (first.Status == Status.Responded || first.Distance <= target.NearDistance);
         return target.IsFinished ? [] : [.. closest.Take(target.IsNear ? quorum + 1 : Alpha).Where(c => c.Status == Status.Unasked)];
     }
 
@@ -160,9 +160,11 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
         public Status Status { get; set; }
     }
 
-    private sealed class Target(IndexKey key)
+    private sealed class Target(IndexKey key, ulong nearDistance)
     {
         public IndexKey Key => key;
+
+        public ulong NearDistance => nearDistance;
 
         public List<Candidate> Candidates { get; } = [];
 

@@ -17,12 +17,16 @@ internal abstract class IndexOperation
     {
         (_node, Method) = (node, method);
         Lookup = new IndexLookup(node.Routing.Self, quorum, hitsToFinish, maxInFlight);
+
+        // A table with less than one full bucket usually lists the whole network. Otherwise, the peers near this one show how dense the network is.
+        var home = new IndexKey(node.Routing.Self.DhtPosition);
+        var nearby = node.GetClosest(home, IndexNode.BucketSize);
+        var nearDistance = nearby.Count < IndexNode.BucketSize ? ulong.MaxValue : nearby[IndexLimits.Quorum].DistanceTo(home);
         foreach (var key in keys.Distinct())
         {
-            // A routing table with less than one full bucket usually lists the whole network.
             var seeds = node.GetClosest(key, IndexNode.BucketSize);
             var responsive = seeds.FindAll(seed => !node.Routing.IsUnresponsive(seed.Peer));
-            Lookup.AddKey(key, responsive.Count > 0 ? responsive : seeds, isNear: seeds.Count < IndexNode.BucketSize);
+            Lookup.AddKey(key, responsive.Count > 0 ? responsive : seeds, nearDistance);
         }
     }
 

@@ -8,6 +8,7 @@ internal sealed record NetworkReport
 {
     private const double DayMs = 86_400_000;
     private const int Neighbors = 16;
+    private const int SearchTimeoutMs = 10_000;
 
     public required NetworkSettings Settings { get; init; }
 
@@ -35,7 +36,7 @@ internal sealed record NetworkReport
 
     public required int Searches { get; init; }
 
-    /// <summary>The fraction of searches that found the tool.</summary>
+    /// <summary>The fraction of searches that found the tool within the default timeout of a search.</summary>
     public required double Found { get; init; }
 
     public required long SearchP50Ms { get; init; }
@@ -70,7 +71,7 @@ internal sealed record NetworkReport
             BusiestIndexPeerSent = lasting.Select(peer => PerDay([peer], p => p.Sent)).DefaultIfEmpty().Max(),
             IndexPeerStored = servers.Where(peer => peer.IsOnline).Average(peer => peer.Node.Store.Bytes) / 1e6,
             Searches = searches.Count,
-            Found = searches.Count(search => search.IsFound) / (double)Math.Max(1, searches.Count),
+            Found = searches.Count(search => search is { IsFound: true, Ms: <= SearchTimeoutMs }) / (double)Math.Max(1, searches.Count),
             SearchP50Ms = GetPercentile(searches.Select(search => search.Ms), 0.5),
             SearchP99Ms = GetPercentile(searches.Select(search => search.Ms), 0.99),
             PriceChangeP99Ms = GetPercentile(priceDelays, 0.99),

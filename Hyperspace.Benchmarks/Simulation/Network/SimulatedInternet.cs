@@ -65,7 +65,7 @@ internal sealed class SimulatedInternet
     public long GetHedgeDelayMs(SimulatedPeer from, SimulatedPeer to)
     {
         var isConnected = IsConnected(from, to);
-        var roundTrip = TimeSpan.FromMilliseconds(isConnected ? 2 * _model.GetMedianLatency(from.Number, to.Number, _seed) : 300);
+        var roundTrip = isConnected ? TimeSpan.FromMilliseconds(2 * _model.GetMedianLatency(from.Number, to.Number, _seed)) : IndexClient.MinAssumedRoundTrip;
         return (long)RoundTrips.GetHedgeDelay(roundTrip, isConnected).TotalMilliseconds;
     }
 
