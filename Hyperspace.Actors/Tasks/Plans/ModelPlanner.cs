@@ -21,7 +21,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
     private const int MaxOutputTokens = 4_096;
     private const int MaxWorkers = 32;
     private const int MaxDescriptionLength = 200;
-    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(120);
 
     private const string Instructions = """

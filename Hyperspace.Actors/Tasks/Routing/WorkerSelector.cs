@@ -28,7 +28,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
     public const string AgentTag = WorkerTags.Agent;
 
     private const int MaxCandidates = 100;
-    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>The id of this peer.</summary>

@@ -25,7 +25,7 @@ internal sealed class ToolDiscovery(
 )
 {
     private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(10);
 
     private readonly long _createdAt = peer.Time.GetTimestamp();
 

@@ -19,7 +19,7 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory, TimeProvider time)
 {
     private const int MaxResults = 100;
-    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
 
     private static readonly JsonObject Schema = new()
