@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning.Exchange;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
@@ -307,7 +306,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
 
     private static async Task SyncEverythingAsync(CirclePeer eavesdropper, List<CirclePeer> targets, MarkerPlanter planter)
     {
-        var (rpc, network, pubSub) = (eavesdropper.Get<IRpc>(), eavesdropper.Get<ISwitch>(), eavesdropper.Get<IPubSub>());
+        var (rpc, pubSub) = (eavesdropper.Get<IRpc>(), eavesdropper.Get<IPubSub>());
         foreach (var topic in pubSub.GetRemoteTopics("").Keys.Except(pubSub.Topics))
         {
             pubSub.Subscribe(topic, _ => { });
