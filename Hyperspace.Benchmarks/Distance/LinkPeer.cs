@@ -146,7 +146,8 @@ internal sealed class LinkPeer : IAsyncDisposable
     /// <summary>Serves a paid task type for the public until this peer is disposed.</summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="onTask">Called when a task arrives, before the task is completed.</param>
-    public async Task ServeAsync(string taskType, Action onTask)
+    /// <returns>The tool ID of the worker.</returns>
+    public async Task<string> ServeAsync(string taskType, Action onTask)
     {
         var socket = new ClientWebSocket();
         _workers.Add(socket);
@@ -154,7 +155,7 @@ internal sealed class LinkPeer : IAsyncDisposable
         await socket.ConnectAsync(new UriBuilder(_process.ApiUrl) { Scheme = "ws", Path = "/ws" }.Uri, _http, _cancellationToken);
         await SendAsync("recursive.serve", new JsonObject { ["taskType"] = taskType, ["price"] = ToolCatalog.Price });
         var buffer = new byte[64 * 1024];
-        GetResult("recursive.serve", await ReceiveAsync());
+        var served = GetResult("recursive.serve", await ReceiveAsync());
 
         // The loop ends with an exception when the socket is disposed. Any earlier failure appears as a failed task.
         _ = Task.Run(
@@ -171,6 +172,7 @@ internal sealed class LinkPeer : IAsyncDisposable
             },
             _cancellationToken
         );
+        return served["toolId"]!.GetValue<string>();
 
         Task SendAsync(string method, JsonObject parameters) =>
             socket.SendAsync(Encoding.UTF8.GetBytes(FormatRequest(method, parameters)), WebSocketMessageType.Text, endOfMessage: true, _cancellationToken);

@@ -36,6 +36,7 @@ internal sealed class TaskPart : IDistancePart
 
         async Task WarmUpAsync(WorkerPair pair)
         {
+            await pair.WarmUpAsync(trial);
             await pair.WaitUntilFoundAsync(trial, caller);
             await RunTaskAsync(pair);
             await RunTaskAsync(pair);
@@ -54,30 +55,32 @@ internal sealed class TaskPart : IDistancePart
             return slowest;
         }
 
-        async Task<int> RunTaskAsync(WorkerPair pair)
+        Task<int> RunTaskAsync(WorkerPair pair)
         {
-            var task = new JsonObject
-            {
-                ["task"] = "The parcel arrives on Monday.",
-                ["taskType"] = pair.TaskType,
-                ["budget"] = 10 * ToolCatalog.Price,
-            };
+            var task = new JsonObject { ["taskType"] = pair.TaskType };
             if (hasCircles)
             {
                 task["audience"] = "public";
             }
 
-            var result = await caller.CallAsync("recursive.run", task);
-            LinkPeer.Require(result["status"]!.GetValue<string>() == "completed", $"The task failed: {result["error"]}");
-            return result["steps"]![0]!["attempts"]!.GetValue<int>();
+            return DelegateAsync(caller, task);
         }
+    }
+
+    /// <summary>Runs a task, and returns the number of workers that were tried.</summary>
+    private static async Task<int> DelegateAsync(LinkPeer caller, JsonObject task)
+    {
+        (task["task"], task["budget"]) = ("The parcel arrives on Monday.", 10 * ToolCatalog.Price);
+        var result = await caller.CallAsync("recursive.run", task);
+        LinkPeer.Require(result["status"]!.GetValue<string>() == "completed", $"The task failed: {result["error"]}");
+        return result["steps"]![0]!["attempts"]!.GetValue<int>();
     }
 
     /// <summary>Two peers that serve the same task type at the same price.</summary>
     private sealed class WorkerPair(string taskType)
     {
         private const int MaxSearches = 60;
-        private readonly List<LinkPeer> _workers = [];
+        private readonly List<(LinkPeer Peer, string ToolId)> _workers = [];
         private bool _isDropPending;
 
         public string TaskType => taskType;
@@ -90,24 +93,34 @@ internal sealed class TaskPart : IDistancePart
             for (var i = 1; i <= 2; i++)
             {
                 var worker = await trial.StartPeerAsync($"{taskType}{i}");
-                _workers.Add(worker);
-                await worker.ServeAsync(taskType, () => OnTask(worker));
+                _workers.Add((worker, await worker.ServeAsync(taskType, () => OnTask(worker))));
             }
         }
 
+        /// <summary>Makes each worker pay the other for a task. This compiles the code of the worker that the caller does not choose.</summary>
+        public Task WarmUpAsync(Trial trial) =>
+            Task.WhenAll(
+                _workers.Select(
+                    async (worker, i) =>
+                    {
+                        await WaitUntilFoundAsync(trial, worker.Peer);
+                        var step = new JsonObject { ["id"] = "only", ["tool"] = _workers[1 - i].ToolId };
+                        await DelegateAsync(worker.Peer, new JsonObject { ["plan"] = new JsonObject { ["steps"] = new JsonArray(step) } });
+                    }
+                )
+            );
+
         public async Task WaitUntilFoundAsync(Trial trial, LinkPeer caller)
         {
-            for (var i = 0; await caller.DiscoverAsync(taskType) is var found && !_workers.All(worker => found.Any(id => IsOfferedBy(worker, id))); i++)
+            for (var i = 0; _workers.Select(worker => worker.ToolId).Except(await caller.DiscoverAsync(taskType)).Any(); i++)
             {
-                LinkPeer.Require(i < MaxSearches, $"{MaxSearches} searches did not find both workers for '{taskType}'.");
+                LinkPeer.Require(i < MaxSearches, $"{MaxSearches} searches by {caller.Host.Name} did not find both workers for '{taskType}'.");
                 await trial.PauseAsync();
             }
         }
 
         /// <summary>Drops the host of the next worker that receives a task, before the worker responds.</summary>
         public void DropNextWorker() => Volatile.Write(ref _isDropPending, true);
-
-        private static bool IsOfferedBy(LinkPeer worker, string toolId) => toolId.StartsWith(worker.PeerId, StringComparison.Ordinal);
 
         private void OnTask(LinkPeer worker)
         {
