@@ -86,8 +86,8 @@ internal sealed class SignedMessage
     /// <summary>The verification status of the signature.</summary>
     public Authenticity Authenticity { get; private set; }
 
-    /// <summary>The encoded protobuf message.</summary>
-    public ReadOnlyMemory<byte> Encoded => _buffer.AsMemory(SignPrefix.Length);
+    /// <summary>The encoded protobuf message. Empty if the message is malformed or its author is unsupported.</summary>
+    public ReadOnlyMemory<byte> Encoded => _buffer.Length == 0 ? default : _buffer.AsMemory(SignPrefix.Length);
 
     /// <summary>The payload. An absent payload is returned as empty.</summary>
     public ReadOnlyMemory<byte> Data => _buffer.AsMemory(_data, _dataLength);
