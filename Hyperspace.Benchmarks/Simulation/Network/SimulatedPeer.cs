@@ -76,7 +76,7 @@ internal sealed class SimulatedPeer : IIndexRouting
 
     public ShardSync Sync { get; }
 
-    /// <summary>The peers that this peer dialed or, for a client, that dialed it. The value is the time at which the connection closes unless it is used.</summary>
+    /// <summary>The connected peers, each with the time at which its connection closes.</summary>
     public Dictionary<SimulatedPeer, long> Connections { get; } = [];
 
     /// <summary>The peers that timed out. The switch remembers them in the same way.</summary>
