@@ -354,8 +354,9 @@ class LearningMethods(Methods):
         return self._caller.call("learning.context", params, api.RunContext)
 
     def follow(self, task_type: str) -> api.FollowedTaskType:
-        """Subscribes this peer to a task type's public runs and lessons. Every peer can see the subscription, which persists across
-        restarts. Circle records arrive without a subscription.
+        """Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. It persists across
+        restarts, and pauses while the task type is unused or exceeds its traffic budget. Circle records arrive without a
+        subscription.
 
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized.
         """
@@ -568,13 +569,14 @@ class LedgerMethods(Methods):
         params = {"peer": peer, "amount": amount, "currency": currency, "reference": reference, "memo": memo}
         return self._caller.call("ledger.received", params, api.Credit)
 
-    def settlements(self, *, round: Optional[str] = None) -> api.Settlements:
+    def settlements(self, *, round: Optional[str] = None, peer_id: Optional[str] = None) -> api.Settlements:
         """Lists the settlements that this peer issued or received. A settlement is a peer's statement of its net debts with other peers
         for one period (round). The result also shows whether the two sides of each debt report the same amount.
 
         round: Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.
+        peer_id: Fetches this peer's settlements from the network, and lists only the received settlements by or about it.
         """
-        params = {"round": round}
+        params = {"round": round, "peerId": peer_id}
         return self._caller.call("ledger.settlements", params, api.Settlements)
 
     def statement(
@@ -716,7 +718,7 @@ class MatrixMethods(Methods):
         audience: Optional[str] = None,
         folder: Optional[str] = None,
     ) -> api.Feedback:
-        """Votes on a search result. The query goes only to the vote's audience. For a public capability, all peers also receive the
+        """Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the
         number of up and down votes, unless the peer runs with --share none. A vote on this peer's own tool, skill or agent affects
         only this peer's rankings.
 
@@ -756,7 +758,8 @@ class MatrixMethods(Methods):
     def search(self, query: str, *, types: Optional[Sequence[str]] = None, limit: Optional[int] = None) -> List[api.Hit]:
         """Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and
         how well each result worked for similar tasks across the network. Fitting results from this peer, its circles and trusted
-        peers come before those of strangers. The query is not sent.
+        peers come before those of strangers. The query is not sent. If nothing fits, waits for the network's index, like
+        tool.discover.
 
         query: A natural-language description of the task.
         types: The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.
@@ -1260,7 +1263,7 @@ class ReputationMethods(Methods):
         request_id: Optional[str] = None,
     ) -> api.RatedPeers:
         """Rates another peer's service. Pass exactly one of peer_id, session_id and request_id. If this peer has a payment receipt from
-        the rated peer, the rating is also gossiped to the network.
+        the rated peer, the rating is also shared with other peers.
 
         value: The rating. Negative values are bad, and positive values are good.
         peer_id: The ID of the peer to rate.
@@ -1533,9 +1536,9 @@ class ToolMethods(Methods):
         timeout_ms: Optional[int] = None,
         explain: Optional[bool] = None,
     ) -> Union[List[api.Tool], api.Discovery]:
-        """Searches for tools in four sources (tiers), in order: the local registry, this peer's circles, the DHT and gossip. The query
-        is matched locally and is never sent to other peers. Matching tools of this peer, circle members and trusted peers rank ahead
-        of all strangers' tools.
+        """Searches for tools in the local registry, this peer's circles and the cached records. Only if no tool fits, waits for the
+        network's index. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted
+        peers rank ahead of all strangers' tools.
 
         query: A natural-language description of the task.
         capabilities: The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.
@@ -1545,7 +1548,7 @@ class ToolMethods(Methods):
         min_score: The minimum relevance score. The score measures how much of the query a tool matches, or how well the tool has served
             similar queries. Default: 0.1.
         limit: The maximum number of tools to return. Default: 10.
-        timeout_ms: The total timeout for all tiers, in milliseconds. Default: 3000.
+        timeout_ms: The maximum time to wait for the network, in milliseconds. Default: 10000.
         explain: Whether to return a Discovery object instead of an array. The object adds the number of tools found in each tier, and
             the reason for an empty result. Default: False.
         """
