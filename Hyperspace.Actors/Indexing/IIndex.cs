@@ -10,6 +10,9 @@ internal sealed record IndexQuery(IReadOnlyList<IndexKey> Keys, int MaxBytes)
 {
     /// <summary>The IDs of envelopes that the caller already has, which are not returned. Each costs 8 bytes, and only the first 512 are sent.</summary>
     public IReadOnlyCollection<string> KnownIds { get; init; } = [];
+
+    /// <summary>Receives the records so far after each response, for a caller that does not wait for the result. A newer version may follow.</summary>
+    public Action<IReadOnlyList<SignedEnvelope>>? OnProgress { get; init; }
 }
 
 /// <summary>A term that a term list contains.</summary>
@@ -42,7 +45,14 @@ internal interface IIndex
     Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken);
 
     /// <summary>Returns the postings of at most 16 terms. Index peers receive only each term's <see cref="IndexKey.Prefix"/>.</summary>
-    Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken);
+    /// <param name="terms">The terms' keys.</param>
+    /// <param name="onProgress">Receives the postings so far after each response, one call at a time. May be null.</param>
+    /// <param name="cancellationToken">Cancels the search.</param>
+    Task<IndexResult<Posting>> SearchAsync(
+        IReadOnlyList<IndexKey> terms,
+        Action<IReadOnlyCollection<Posting>>? onProgress,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Returns up to 16 index peers that are closest to a key, closest first, and stores their addresses. The result excludes this peer.</summary>
     Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken);

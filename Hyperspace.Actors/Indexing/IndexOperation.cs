@@ -35,6 +35,9 @@ internal abstract class IndexOperation
 
     public IndexLookup Lookup { get; }
 
+    /// <summary>Called after each response has been processed.</summary>
+    public Action? OnProgress { get; set; }
+
     /// <summary>Returns the request for a step.</summary>
     public virtual IndexRequest CreateRequest(IndexStep step) => new() { Keys = { step.Keys.Select(key => key.Value) } };
 
@@ -43,6 +46,7 @@ internal abstract class IndexOperation
     {
         var closer = reply.Closer.Take(IndexLimits.Replicas * step.Keys.Count).Select(peer => _node.Routing.Decode(peer, step.Peer)).OfType<IndexContact>();
         Lookup.OnResponse(step, [.. closer.Where(contact => !_node.Routing.IsUnresponsive(contact.Peer))], Collect(step, reply, now));
+        OnProgress?.Invoke();
     }
 
     /// <summary>Collects the results in a response, and returns the keys that had results.</summary>

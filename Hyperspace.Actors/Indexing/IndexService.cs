@@ -59,14 +59,20 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(query.Keys.Count, IndexLimits.MaxKeys);
         var read = Locked(now => new GetOperation(_node, query, now));
+        read.OnProgress = () => query.OnProgress?.Invoke([.. read.Entries.Select(entry => entry.Envelope)]);
         await _client.RunAsync(read, IndexLimits.ReadTimeout, cancellationToken).ConfigureAwait(false);
         return new([.. read.Entries.Select(entry => entry.Envelope)], read.Lookup.IsComplete);
     }
 
-    public async Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken)
+    public async Task<IndexResult<Posting>> SearchAsync(
+        IReadOnlyList<IndexKey> terms,
+        Action<IReadOnlyCollection<Posting>>? onProgress,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(terms.Count, IIndex.MaxSearchTerms);
         var search = Locked(now => new SearchOperation(_node, terms, now));
+        search.OnProgress = () => onProgress?.Invoke(search.Postings);
         await _client.RunAsync(search, IndexLimits.ReadTimeout, cancellationToken).ConfigureAwait(false);
         return new([.. search.Postings], search.Lookup.IsComplete);
     }

@@ -130,7 +130,7 @@ internal sealed class NetworkRecall(MemoryServices services)
         // The lookup estimates the size of the network for later searches.
         _ = services.Ring.LookUpAsync(services.Options.CheckInterval, cancellationToken);
         IndexKey[] terms = [.. request.Terms.Take(MemoryLimits.MaxPrefixes).Select(RingRecords.GetTermKey)];
-        var postings = await services.Index.SearchAsync(terms, cancellationToken).ConfigureAwait(false);
+        var postings = await services.Index.SearchAsync(terms, onProgress: null, cancellationToken).ConfigureAwait(false);
         var keys = RankAuthors(postings.Items, RingRecords.GetKey(services.LocalPeerId));
         var refresh = services.Rings.RefreshAsync(keys, cancellationToken);
         if (!refresh.IsCompleted && keys.Where(key => services.Rings.Find(key).Count == 0).ToList() is { Count: > 0 } unknown)

@@ -15,8 +15,11 @@ internal sealed class RecordingIndex(IIndex inner, SharedLog log) : IIndex
 
     public Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken) => inner.GetAsync(query, cancellationToken);
 
-    public Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken) =>
-        inner.SearchAsync(terms, cancellationToken);
+    public Task<IndexResult<Posting>> SearchAsync(
+        IReadOnlyList<IndexKey> terms,
+        Action<IReadOnlyCollection<Posting>>? onProgress,
+        CancellationToken cancellationToken
+    ) => inner.SearchAsync(terms, onProgress, cancellationToken);
 
     public Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken) =>
         inner.FindPeersAsync(key, count, cancellationToken);

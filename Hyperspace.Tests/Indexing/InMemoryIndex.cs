@@ -24,6 +24,9 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
     /// <summary>Reads wait for this task, to simulate a slow network.</summary>
     public Task Available { get; set; } = Task.CompletedTask;
 
+    /// <summary>Reads report their progress and then wait for this task, to simulate slow replicas beside a fast one.</summary>
+    public Task Quorum { get; set; } = Task.CompletedTask;
+
     public void Publish(SignedEnvelope record)
     {
         var entry = (kinds.FirstOrDefault(kind => kind.EnvelopeType == record.Type) is { } found ? IndexEntry.Create(record, found, time.GetUtcNow()) : null)
@@ -43,10 +46,7 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
     {
         Queries.Enqueue(query);
         await Available.WaitAsync(cancellationToken);
-        lock (_gate)
-        {
-            return new([.. query.Keys.SelectMany(Read)], true);
-        }
+        return await CompleteAsync(query.Keys.SelectMany(Read), query.OnProgress, cancellationToken);
 
         IEnumerable<SignedEnvelope> Read(IndexKey key)
         {
@@ -56,14 +56,16 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
         }
     }
 
-    public async Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken)
+    public async Task<IndexResult<Posting>> SearchAsync(
+        IReadOnlyList<IndexKey> terms,
+        Action<IReadOnlyCollection<Posting>>? onProgress,
+        CancellationToken cancellationToken
+    )
     {
         Searches.Enqueue(terms);
         await Available.WaitAsync(cancellationToken);
-        lock (_gate)
-        {
-            return new([.. terms.SelectMany(term => _store.Search(term.Prefix, time.GetUtcNow())).Where(p => terms.Contains(p.Term)).Distinct()], true);
-        }
+        var postings = terms.SelectMany(term => _store.Search(term.Prefix, time.GetUtcNow())).Where(p => terms.Contains(p.Term)).Distinct();
+        return await CompleteAsync(postings, onProgress, cancellationToken);
     }
 
     public Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken) =>
@@ -76,6 +78,19 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
             _subscriptions.Add(new Subscription(this, envelopeType, handler));
             return _subscriptions[^1];
         }
+    }
+
+    private async Task<IndexResult<T>> CompleteAsync<T>(IEnumerable<T> read, Action<IReadOnlyList<T>>? onProgress, CancellationToken cancellationToken)
+    {
+        List<T> items;
+        lock (_gate)
+        {
+            items = [.. read];
+        }
+
+        onProgress?.Invoke(items);
+        await Quorum.WaitAsync(cancellationToken);
+        return new(items, true);
     }
 
     private sealed record Subscription(InMemoryIndex Owner, string Type, Action<SignedEnvelope> Handler) : IDisposable

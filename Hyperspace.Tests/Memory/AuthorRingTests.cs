@@ -62,7 +62,7 @@ public class AuthorRingTests
         await network.Members[0].StoreAsync(Note, "public");
         var index = network.Members[1].Peer.Services.GetRequiredService<IIndex>();
         IndexKey[] terms = [RingRecords.GetTermKey(MemoryPeer.Words.GetQueryTerms("ferry")[0])];
-        var postings = await Eventually.PollAsync(() => index.SearchAsync(terms, CancellationToken.None), found => found.Items.Count > 0);
+        var postings = await Eventually.PollAsync(() => index.SearchAsync(terms, null, CancellationToken.None), found => found.Items.Count > 0);
         var query = new IndexQuery([postings.Items[0].Key], 4096);
         var rings = await Eventually.PollAsync(() => index.GetAsync(query, CancellationToken.None), found => found.Items.Count > 0);
         Assert.Equal(

@@ -15,8 +15,11 @@ internal sealed class MeshIndex(IIndex shared) : IIndex
     public Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken) =>
         StallsReads ? new TaskCompletionSource<IndexResult<SignedEnvelope>>().Task.WaitAsync(cancellationToken) : shared.GetAsync(query, cancellationToken);
 
-    public Task<IndexResult<Posting>> SearchAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken) =>
-        shared.SearchAsync(terms, cancellationToken);
+    public Task<IndexResult<Posting>> SearchAsync(
+        IReadOnlyList<IndexKey> terms,
+        Action<IReadOnlyCollection<Posting>>? onProgress,
+        CancellationToken cancellationToken
+    ) => shared.SearchAsync(terms, onProgress, cancellationToken);
 
     public Task<IReadOnlyList<PeerId>> FindPeersAsync(IndexKey key, int count, CancellationToken cancellationToken) =>
         shared.FindPeersAsync(key, count, cancellationToken);

@@ -103,7 +103,7 @@ public class ReplicaPlacementTests
         }
 
         async Task<bool> IsListedAsync(string word) =>
-            (await index.SearchAsync([RingRecords.GetTermKey(MemoryPeer.Words.GetQueryTerms(word)[0])], CancellationToken.None)).Items.Count > 0;
+            (await index.SearchAsync([RingRecords.GetTermKey(MemoryPeer.Words.GetQueryTerms(word)[0])], null, CancellationToken.None)).Items.Count > 0;
 
         Assert.Equal(0, Publish());
         notes.Add(string.Join(' ', Enumerable.Range(1000, 40)));

@@ -125,6 +125,16 @@ public sealed class ProviderDiscoveryTests
     }
 
     [Fact]
+    public async Task Sole_provider_is_found_before_the_slower_index_peers_respond()
+    {
+        Connect(CreateProvider());
+        Publish(Weather);
+        _index.Quorum = new TaskCompletionSource().Task;
+
+        Assert.Single(await SearchAsync("hourly forecasts"));
+    }
+
+    [Fact]
     public async Task Answered_search_is_refreshed_in_the_background()
     {
         Connect(CreateProvider());

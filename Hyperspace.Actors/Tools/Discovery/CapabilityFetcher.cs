@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
@@ -59,13 +60,16 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
             : (await ReadIndexAsync([ProviderIndex.GetKey(provider)]).ConfigureAwait(false)).Items.FirstOrDefault(record => record.Peer == provider);
 
     /// <summary>Reads the records under some provider keys from the index, and returns those of providers that are online.</summary>
+    /// <remarks>The record of a single key is stored as soon as it arrives. Several records are stored together, so that a search ranks all of them.</remarks>
     public async Task<IndexResult<PeerCapabilities>> ReadIndexAsync(IReadOnlyList<IndexKey> keys)
     {
         var cached = store.Current.All.Select(known => known.Record).Where(record => keys.Contains(record.Key)).ToList();
-        var response = await peer.Index.GetAsync(ProviderIndex.CreateQuery(keys, cached), CancellationToken.None).ConfigureAwait(false);
-        var now = peer.Time.GetUtcNow();
-        var live = ProviderIndex.Resolve(response.Items, cached).Where(record => record.LiveUntil > now && record.Peer != peer.Identity.PeerId);
-        return new([.. live.Select(Store)], response.IsComplete);
+        var query = ProviderIndex.CreateQuery(keys, cached) with { OnProgress = keys.Count == 1 ? envelopes => StoreLive(envelopes) : null };
+        var response = await peer.Index.GetAsync(query, CancellationToken.None).ConfigureAwait(false);
+        return new(StoreLive(response.Items), response.IsComplete);
+
+        List<PeerCapabilities> StoreLive(IReadOnlyList<SignedEnvelope> envelopes) =>
+            [.. ProviderIndex.Resolve(envelopes, cached).Where(r => r.LiveUntil > peer.Time.GetUtcNow() && r.Peer != peer.Identity.PeerId).Select(Store)];
     }
 
     private PeerCapabilities Store(PeerCapabilities record)

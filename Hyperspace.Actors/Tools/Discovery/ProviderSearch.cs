@@ -130,13 +130,14 @@ internal sealed class ProviderSearch(
 
     private async Task<bool> LoadAsync(IReadOnlyList<IndexKey> terms)
     {
-        var postings = await peer.Index.SearchAsync(terms, CancellationToken.None).ConfigureAwait(false);
-        var (now, self) = (peer.Time.GetUtcNow(), ProviderIndex.GetKey(peer.Identity.PeerId));
-        var cached = store.Current.All.ToLookup(known => known.Record.Key);
+        var self = ProviderIndex.GetKey(peer.Identity.PeerId);
+        (IndexKey Key, Task<IndexResult<PeerCapabilities>> Read)? early = null;
+        var postings = await peer.Index.SearchAsync(terms, ReadSoleProvider, CancellationToken.None).ConfigureAwait(false);
         var trusted = GetTrusted().Concat(Parse(peer.Directory.Circles.SelectMany(circle => circle.Members))).Select(ProviderIndex.GetKey).ToHashSet();
+        var cached = store.Current.All.ToLookup(known => known.Record.Key);
         var candidates = DiscoveryTerms
             .RankProviders(postings.Items, salt)
-            .Where(provider => provider.Key != self && !cached[provider.Key].Any(known => IsCurrent(known, provider)))
+            .Where(provider => provider.Key != early?.Key && IsMissing(provider, cached[provider.Key]))
             .Select(provider => provider.Key)
             .OrderByDescending(trusted.Contains);
 
@@ -152,12 +153,29 @@ internal sealed class ProviderSearch(
             }
         }
 
-        return isComplete;
+        return (early is not { } started || (await started.Read.ConfigureAwait(false)).IsComplete) && isComplete;
+
+        // The slower index peers may need new connections, so a provider that alone matches is read without waiting for them.
+        void ReadSoleProvider(IReadOnlyCollection<Posting> partial)
+        {
+            if (
+                early is null
+                && DiscoveryTerms.RankProviders(partial, salt) is [var best, ..]
+                && best.Any(term => partial.Count(posting => posting.Term == term) == 1)
+                && IsMissing(best, store.Current.All.Where(known => known.Record.Key == best.Key))
+            )
+            {
+                early = (best.Key, fetcher.ReadIndexAsync([best.Key]));
+            }
+        }
+
+        bool IsMissing(IGrouping<IndexKey, IndexKey> provider, IEnumerable<CachedCapabilities> records) =>
+            provider.Key != self && !records.Any(known => IsCurrent(known, provider));
 
         // A posting for a term that the cached record lacks shows that the provider has changed.
         bool IsCurrent(CachedCapabilities known, IEnumerable<IndexKey> matched) =>
-            known.Record.LiveUntil > now
-            && (now - known.ReceivedAt < DiscoveryLimits.RefreshInterval || isFollowed(known.Record.Peer))
+            known.Record.LiveUntil > peer.Time.GetUtcNow()
+            && (peer.Time.GetUtcNow() - known.ReceivedAt < DiscoveryLimits.RefreshInterval || isFollowed(known.Record.Peer))
             && !matched.Except(DiscoveryTerms.ForProvider(known.Record.Tools, known.Record.Described)).Any();
     }
 }
