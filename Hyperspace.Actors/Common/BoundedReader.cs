@@ -53,6 +53,12 @@ internal static class BoundedReader
             return null;
         }
 
+        // A reader builds the text twice. Every byte order mark starts with a zero or a non-ASCII byte.
+        if (encoding is UTF8Encoding && body is [> 0 and < 0x80, ..])
+        {
+            return encoding.GetString(body);
+        }
+
         using var reader = new StreamReader(new MemoryStream(body), encoding, detectEncodingFromByteOrderMarks: true);
         return reader.ReadToEnd();
     }

@@ -23,6 +23,12 @@ internal static class UntrustedJson
     /// </summary>
     public static string? Sanitize(string json)
     {
+        // Most plain text is rejected here, without a copy or an exception.
+        if (json.AsSpan().Trim() is not (['{', .., '}'] or ['[', .., ']'] or ['"', .., '"'] or ['-' or (>= '0' and <= '9'), ..] or "true" or "false" or "null"))
+        {
+            return null;
+        }
+
         var utf8 = Encoding.UTF8.GetBytes(json);
         SurrogatePairs.ReplaceUnpaired(utf8);
         try

@@ -72,7 +72,7 @@ internal sealed class ApiClient : IDisposable
             using var content = new StringContent(request.ToJsonString(), new MediaTypeHeaderValue("application/json"));
             using var response = await _http.PostAsync("rpc", content, cancellationToken);
             reply = response.IsSuccessStatusCode
-                ? StrictJson.ParseNode(await response.Content.ReadAsStringAsync(cancellationToken))
+                ? StrictJson.ParseNode(await response.Content.ReadAsByteArrayAsync(cancellationToken))
                 : throw new CommandException(
                     $"The peer at {_http.BaseAddress} returned HTTP {(int)response.StatusCode}: "
                         + $"{await response.Content.ReadAsStringAsync(cancellationToken)}"
