@@ -44,7 +44,7 @@ public static class WorkerCommands
     /// <summary>Reports that the caller is no longer waiting for a task. No reply is sent.</summary>
     public sealed record Cancel(string Peer, string WorkId)
     {
-        /// <summary>Whether the caller lost contact and gave the task to another worker. The task then fails, so that the caller is refunded.</summary>
+        /// <summary>Whether the caller lost contact and gave the task to another worker. A trusted caller's task then fails and is refunded.</summary>
         public bool IsReplaced { get; init; }
     }
 

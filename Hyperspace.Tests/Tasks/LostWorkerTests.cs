@@ -19,8 +19,6 @@ public sealed class LostWorkerTests : IAsyncLifetime
             var options = new ChildPeerOptions(name, Path.Combine(_directory.FullName, name), Bootstrap: _peers.FirstOrDefault()?.Listen);
             _peers.Add(await ChildPeer.StartAsync(options, CancellationToken.None));
         }
-
-        await TestCircles.CreateAsync([.. _peers.Select(peer => peer.Api)]);
     }
 
     public async Task DisposeAsync()
@@ -33,9 +31,16 @@ public sealed class LostWorkerTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    [ThoroughFact]
-    public async Task Lost_worker_is_replaced_and_refunds_the_step_when_it_returns()
+    [ThoroughTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Lost_worker_is_replaced_and_refunds_the_step_when_it_returns(bool isCircle)
     {
+        if (isCircle)
+        {
+            await TestCircles.CreateAsync([.. _peers.Select(peer => peer.Api)]);
+        }
+
         var (caller, first, second) = (_peers[0].Api, _peers[1], _peers[2]);
         await using var lost = await TaskAgent.ServeAsync(first.ApiUrl, first.Token, "sum", (_, _) => Task.FromResult<JsonNode?>(null), price: 0.01);
         var session = (await caller.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))!["id"]!.GetValue<string>();
@@ -45,6 +50,7 @@ public sealed class LostWorkerTests : IAsyncLifetime
             ["taskType"] = "sum",
             ["sessionId"] = session,
             ["wait"] = false,
+            ["audience"] = isCircle ? TestCircles.Name : "public",
         };
         var id = (await caller.CallAsync("recursive.run", run))!["taskId"]!.GetValue<string>();
         await Eventually.TrueAsync(() => !lost.Tasks.IsEmpty);
@@ -69,6 +75,9 @@ public sealed class LostWorkerTests : IAsyncLifetime
         );
         Assert.Equal(0m, (await first.Api.CallAsync("micropayments.channel.list"))![0]!["spent"]!.GetValue<decimal>());
         await Eventually.TrueAsync(() => !lost.Cancelled.IsEmpty);
+
+        // Otherwise free identities could make the agent work without limit.
+        Assert.Equal(isCircle ? 0m : 0.01m, (await first.Api.CallAsync("ledger.today"))!["strangerCreditUsed"]!.GetValue<decimal>());
     }
 
     private static async Task SignalAsync(string signal, ChildPeer peer)

@@ -46,7 +46,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         Receive<WorkerCommands.Cancel>(cancel =>
         {
             _state = _state.Cancel(cancel);
-            Cancel(_state.FindByCaller(cancel.Peer, cancel.WorkId), cancel.IsReplaced);
+
+            // Failing the call would restore the allowance for strangers, although the agent may have spent the price. A stranger claims an abandoned call.
+            Cancel(_state.FindByCaller(cancel.Peer, cancel.WorkId), cancel.IsReplaced && _services.Directory.IsTrusted(cancel.Peer));
         });
         Receive<WorkerCommands.ReportProgress>(Report);
         Receive<GossipReceived>(OnOffer);
@@ -307,7 +309,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Cancels a work item. The caller is charged if an agent has already started the work, unless the caller replaced this worker.</summary>
+    /// <summary>Cancels a work item. The caller is charged if an agent has already started the work, unless a trusted caller replaced it.</summary>
     private void Cancel(Work? work, bool isReplaced)
     {
         if (work is not null)
