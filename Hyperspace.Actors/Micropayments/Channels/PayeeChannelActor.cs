@@ -206,6 +206,13 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     private void Refund(PayeeChannelCommands.Refund refund)
     {
+        // A task selects a stranger only as an agent, never as a plain tool.
+        if (refund.IsAbandoned && UsesStrangerCredit && !State.IsAgentWork(refund.RequestId))
+        {
+            Sender.Tell(new Refusal(ErrorCodes.AlreadyServed, "The call was already served."));
+            return;
+        }
+
         var decision = State.Decide(refund);
         if (decision.Event is null || State.IsRefundCovered(refund))
         {

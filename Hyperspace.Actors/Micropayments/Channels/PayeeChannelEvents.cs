@@ -97,6 +97,9 @@ internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, boo
     /// <summary>Whether the payment was for a single tool call.</summary>
     public bool ForRun { get; init; }
 
+    /// <summary>Whether the called tool was an agent that serves a task type.</summary>
+    public bool IsAgentWork { get; init; }
+
     /// <summary>Whether the request is a stream that is charged as it runs, and whose cost can still increase.</summary>
     public bool IsMetering { get; init; }
 

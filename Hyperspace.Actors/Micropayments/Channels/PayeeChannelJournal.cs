@@ -143,6 +143,7 @@ internal static class PayeeChannelJournal
                     Refunded = r.Value.Refund is not null,
                     Refund = r.Value.Refund ?? ByteString.Empty,
                     ForRun = r.Value.ForRun,
+                    AgentWork = r.Value.IsAgentWork,
                     Metering = r.Value.IsMetering,
                 }),
             },
@@ -180,6 +181,7 @@ internal static class PayeeChannelJournal
                         {
                             Refund = r.Refunded ? r.Refund : null,
                             ForRun = r.ForRun,
+                            IsAgentWork = r.AgentWork,
                             IsMetering = r.Metering,
                         }
                     )),

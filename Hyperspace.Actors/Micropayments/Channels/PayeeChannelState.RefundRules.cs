@@ -25,7 +25,8 @@ internal sealed partial record PayeeChannelState
         }
 
         // The payer may have the result. That risk is accepted only from a payer that is already trusted to pay its debt.
-        if (request.IsDelivered && !(refund.IsAbandoned && request.ForRun && !OnChain))
+        // Streams and manual payments are never marked as delivered, so they must be excluded explicitly.
+        if (refund.IsAbandoned ? !request.ForRun || OnChain : request.IsDelivered)
         {
             return Refuse(ErrorCodes.AlreadyServed, "The call was already served.");
         }
@@ -41,6 +42,9 @@ internal sealed partial record PayeeChannelState
                 new CallRefunded(ChannelId, refund.RequestId, refund.Amount, refund.Record)
             );
     }
+
+    /// <summary>Returns whether a request paid for a step that one of this peer's agents worked on.</summary>
+    public bool IsAgentWork(string requestId) => Requests.TryGet(requestId, out var request) && request.IsAgentWork;
 
     /// <summary>
     /// Returns whether the payer's total refunds, including the given refund, are no more than it has paid for successful calls. The refund of an abandoned

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
@@ -133,7 +134,14 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
                 Requests =
                     e.RequestId.Length == 0
                         ? Requests
-                        : Requests.With(e.RequestId, new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered) { ForRun = e.ForRun }),
+                        : Requests.With(
+                            e.RequestId,
+                            new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered)
+                            {
+                                ForRun = e.ForRun,
+                                IsAgentWork = e.Tool?.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) == true,
+                            }
+                        ),
             },
             PayeeChannelEvents.Spent e => this with
             {

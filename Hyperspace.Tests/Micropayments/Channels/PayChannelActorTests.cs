@@ -176,6 +176,23 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         await CloseAndCheckAsync(0, 1_000);
     }
 
+    [Theory]
+    [InlineData("task.sum", 0)]
+    [InlineData("search", 100)]
+    public async Task Stranger_can_abandon_only_the_work_of_an_agent(string tool, ulong costMicro)
+    {
+        ((FakePeerDirectory)_payee.Services.GetRequiredService<IPeerDirectory>()).Set(PayerId, PeerRelation.Stranger);
+        var accepted = Assert.IsType<VoucherAccepted>(await DeliverAsync(await PayWithOpeningAsync("a", 100), tool));
+        await _payee.Get<ActorKeys.PayeeChannels>().Ask<object>(new PayeeChannelCommands.Delivered(accepted.ChannelId, "a"), EngineFixture.Timeout);
+        _network.Reachable = false;
+        await Payer.Ask<PayerChannelView>(new PayerChannelCommands.Abandon(ChannelPair.Key, "a", new("s")), EngineFixture.Timeout);
+        await _payer.RestartAsync();
+
+        _network.Reachable = true;
+        var status = await Eventually.PollAsync(() => ResolveAsync("a"), known => known.Outcome != PaymentOutcome.Unknown);
+        Assert.Equal(costMicro, status.Cost.MicroUnits);
+    }
+
     [Fact]
     public async Task Payment_waits_for_the_in_flight_voucher()
     {
@@ -627,13 +644,16 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         Payer.Ask<VoucherSigned>(Pay(requestId, priceMicro) with { CanCarryOpening = true }, EngineFixture.Timeout);
 
     /// <summary>Presents a voucher and its opening to the payee, as a tool call does.</summary>
-    private async Task<object> DeliverAsync(VoucherSigned signed)
+    private Task<object> DeliverAsync(VoucherSigned signed) => DeliverAsync(signed, tool: null);
+
+    private async Task<object> DeliverAsync(VoucherSigned signed, string? tool)
     {
         var (payees, open) = (_payee.Get<ActorKeys.PayeeChannels>(), ChannelRpc.ToFirstOpen(signed.Opening, signed.Voucher.ChannelId, ChannelPair.PayerId)!);
         await payees.Ask<object>(open, EngineFixture.Timeout);
         var accept = new PayeeChannelCommands.Accept(open.ChannelId, ChannelPair.PayerId, signed.RequestId, signed.Voucher, signed.Price)
         {
             IsForToolRun = true,
+            Tool = tool,
         };
         return await payees.Ask<object>(accept, EngineFixture.Timeout);
     }

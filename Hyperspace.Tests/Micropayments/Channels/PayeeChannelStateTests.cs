@@ -26,6 +26,23 @@ public class PayeeChannelStateTests
         Assert.Equal(!isAbandoned, served.IsRefundCovered(refund));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Streams_and_manual_payments_cannot_be_abandoned(bool isOnChain)
+    {
+        var state = (ChannelPair.OpenPayee with { OnChain = isOnChain })
+            .Apply(new PayeeChannelEvents.VoucherTaken("manual", 100, 300, ByteString.Empty))
+            .Apply(new PayeeChannelEvents.Spent("spent", 100))
+            .Apply(new PayeeChannelEvents.Metered("stream", 100, 100, null))
+            .Apply(new PayeeChannelEvents.MeteringEnded("stream"));
+        foreach (var id in (string[])["manual", "spent", "stream"])
+        {
+            var refund = new PayeeChannelCommands.Refund(ChannelPair.ChannelId, ChannelPair.PayerId, id, Amount.MicroUsdc(100), [1]) { IsAbandoned = true };
+            Assert.Equal(ErrorCodes.AlreadyServed, Assert.IsType<Refusal>(state.Decide(refund).Reply).Code);
+        }
+    }
+
     /// <summary>The state after one accepted voucher: 300 accepted, 100 spent, and a deposit of 1,000.</summary>
     private static readonly PayeeChannelState Used = Take(ChannelPair.OpenPayee, ChannelPair.Accept("first", 300, 100));
 
