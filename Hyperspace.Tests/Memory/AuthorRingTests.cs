@@ -4,9 +4,11 @@ using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -53,6 +55,16 @@ public class AuthorRingTests
         await Eventually.TrueAsync(() => mesh.Index.Published.Any(record => record.Type == EnvelopeTypes.MemoryTerms), what: "the terms are published");
         Assert.Equal([Note], await reader.RecallAsync("ferry"));
         Assert.Equal(3, reader.Link.Calls.Count);
+    }
+
+    [Fact]
+    public async Task Prefix_that_a_replica_receives_adds_nothing_to_the_prefix_that_the_index_receives()
+    {
+        await using var mesh = await MemoryMesh.StartAsync(1);
+        await mesh.Members[0].RecallAsync("ferry harbour timetable");
+        var toReplicas = PrefixSearch.CreateRequest(new MemoryRecallRequest { Terms = { MemoryPeer.Words.GetQueryTerms("ferry harbour timetable") } });
+        var toIndex = Assert.Single(mesh.Index.Searches).Select(term => term.Prefix.Value >> (32 - MemoryLimits.PrefixBits));
+        Assert.Equal(toReplicas.Prefixes, toIndex.Distinct().Order());
     }
 
     [Fact]

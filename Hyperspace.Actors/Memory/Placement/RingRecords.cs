@@ -42,8 +42,11 @@ internal static class RingRecords
     /// <summary>Returns the index key of an author's ring record.</summary>
     public static IndexKey GetKey(PeerId author) => IndexKey.For("memory-ring", author.ToString());
 
-    /// <summary>Returns the index key of a search term.</summary>
-    public static IndexKey GetTermKey(uint term) => IndexKey.For("memory-term", term.ToString("x8", CultureInfo.InvariantCulture));
+    /// <summary>
+    /// Returns the index key of a search term, which is the term's own hash. One stranger can receive both a prefix of the key and a prefix of the term, and
+    /// prefixes of two independent hashes would together identify the word.
+    /// </summary>
+    public static IndexKey GetTermKey(uint term) => new(term);
 
     /// <summary>Signs a ring record.</summary>
     public static SignedEnvelope SealRing(PeerIdentity author, IEnumerable<PeerId> members, HybridTime time) =>
