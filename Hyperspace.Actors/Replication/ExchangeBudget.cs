@@ -2,8 +2,8 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>A token bucket that holds one day's bytes. Half of it is reserved for the first request about a subject. This type is not thread-safe.</summary>
-internal sealed class ExchangeBudget(double bytesPerDay)
+/// <summary>A token bucket of bytes or requests that starts full and refills in one day. This type is not thread-safe.</summary>
+internal sealed class ExchangeBudget(double perDay)
 {
     private double _spent;
     private DateTimeOffset _spentAt;
@@ -12,11 +12,14 @@ internal sealed class ExchangeBudget(double bytesPerDay)
     public static int GetRequestBytes(ISwitch network) =>
         network.ConnectedPeers.Count < ExchangeLimits.SmallNetworkPeers ? ExchangeLimits.SmallNetworkRequestBytes : ExchangeLimits.RequestBytes;
 
-    /// <summary>Returns whether any bytes are left. A repeated request cannot use the reserved half.</summary>
-    public bool Allows(bool isRepeat, DateTimeOffset now) => GetSpent(now) < (isRepeat ? bytesPerDay / 2 : bytesPerDay);
+    /// <summary>Returns whether anything is left. Half of the budget is reserved for first requests, so a repeated request cannot use it.</summary>
+    public bool Allows(bool isRepeat, DateTimeOffset now) => GetSpent(now) < (isRepeat ? perDay / 2 : perDay);
 
-    /// <summary>Charges bytes, even beyond the budget. A negative value is a refund.</summary>
-    public void Spend(long bytes, DateTimeOffset now) => (_spent, _spentAt) = (Math.Max(0, GetSpent(now) + bytes), now);
+    /// <summary>Returns whether the rest of the budget covers an amount.</summary>
+    public bool Covers(long amount, DateTimeOffset now) => GetSpent(now) + amount <= perDay;
 
-    private double GetSpent(DateTimeOffset now) => Math.Max(0, _spent - (Math.Max(0, (now - _spentAt).TotalDays) * bytesPerDay));
+    /// <summary>Charges an amount, even beyond the budget. A negative value is a refund.</summary>
+    public void Spend(long amount, DateTimeOffset now) => (_spent, _spentAt) = (Math.Max(0, GetSpent(now) + amount), now);
+
+    private double GetSpent(DateTimeOffset now) => Math.Max(0, _spent - (Math.Max(0, (now - _spentAt).TotalDays) * perDay));
 }

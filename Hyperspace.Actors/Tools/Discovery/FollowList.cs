@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
@@ -30,8 +31,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<PeerId, Entry> _peers = [];
-    private readonly DailyAllowance _preferredBytes = new(DiscoveryLimits.PreferredBytesPerDay);
-    private readonly DailyAllowance _neighborBytes = new(DiscoveryLimits.NeighborBytesPerDay);
+    private readonly ExchangeBudget _preferredBytes = new(DiscoveryLimits.PreferredBytesPerDay);
+    private readonly ExchangeBudget _neighborBytes = new(DiscoveryLimits.NeighborBytesPerDay);
 
     /// <summary>The providers in use, most recently used first.</summary>
     public IEnumerable<PeerId> InUse => _peers.Where(p => p.Value.UsedAt is not null).OrderByDescending(p => p.Value.UsedAt).Select(p => p.Key);
@@ -168,7 +169,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     private static int GetMaxNeighbors(Entry entry, DateTimeOffset now) =>
         now - entry.ConnectedAt < TimeSpan.FromMinutes(1) ? DiscoveryLimits.MaxImmediateNeighbors : DiscoveryLimits.MaxFollowedNeighbors;
 
-    private DailyAllowance? GetAllowance(Entry entry) =>
+    private ExchangeBudget? GetAllowance(Entry entry) =>
         entry.Priority switch
         {
             FollowPriority.Trusted => null,

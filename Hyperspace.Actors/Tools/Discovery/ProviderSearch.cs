@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
@@ -28,7 +29,7 @@ internal sealed class ProviderSearch(
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Task> _inFlight = [];
     private readonly Dictionary<string, DateTimeOffset> _searched = [];
-    private readonly DailyAllowance _refreshes = new(DiscoveryLimits.MaxRefreshesPerDay);
+    private readonly ExchangeBudget _refreshes = new(DiscoveryLimits.MaxRefreshesPerDay);
     private Dictionary<PeerId, DateTimeOffset> _trustedReads = [];
 
     /// <summary>Returns whether a lookup of the same terms completed within <see cref="DiscoveryLimits.RefreshInterval"/>.</summary>
