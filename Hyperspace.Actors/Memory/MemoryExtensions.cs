@@ -107,18 +107,17 @@ public static class MemoryExtensions
             RpcMethods.MemoryGet,
             MemoryGetRequest.Parser,
             request => request.Vnode < MemoryLimits.VnodeCount && request.Id.Length == 32,
-            (request, isTrusted, _) => Task.FromResult(replicas.Get(request, isTrusted))
+            (request, caller, _) => Task.FromResult(replicas.Get(request, services.IsTrusted(caller)))
         );
-        Handle(RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, isTrusted, token) =>
-            Task.FromResult(replicas.Search(request, isTrusted, token))
+        Handle(RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, caller, token) =>
+            Task.FromResult(replicas.Search(request, services.IsTrusted(caller), token))
         );
         rpc.Handle(RpcMethods.MemoryOwn, (call, _) => GetCallerRecordsAsync(call, services.Store));
-        rpc.Handle(RpcMethods.MemoryDigest, (call, token) =>
-            new SyncService<MemoryDigestRequest, MemoryDigestReply>(
-                MemoryDigestRequest.Parser,
-                request => request.Author.Length <= MemoryLimits.MaxNameLength,
-                (request, _) => Task.FromResult(GetDigests(request.Author, request.Author == call.Caller.ToString()))
-            ).Serve(call, token)
+        Handle(
+            RpcMethods.MemoryDigest,
+            MemoryDigestRequest.Parser,
+            request => request.Author.Length <= MemoryLimits.MaxNameLength,
+            (request, caller, _) => Task.FromResult(GetDigests(request.Author, request.Author == caller.ToString()))
         );
 
         MemoryDigestReply GetDigests(string author, bool isAuthor)
@@ -132,21 +131,20 @@ public static class MemoryExtensions
             return reply;
         }
 
-        // The handler receives whether the caller is trusted. Strangers have their own concurrency limit.
+        // Strangers have their own concurrency limit.
         void Handle<TRequest, TReply>(
             string method,
             MessageParser<TRequest> parser,
             Predicate<TRequest> isValid,
-            Func<TRequest, bool, CancellationToken, Task<TReply>> handler
+            Func<TRequest, PeerId, CancellationToken, Task<TReply>> handler
         )
             where TRequest : IMessage<TRequest>
             where TReply : IMessage
         {
-            var (trusted, strangers) = (Create(isTrusted: true), Create(isTrusted: false));
+            var (trusted, strangers) = (Create(), Create());
             rpc.Handle(method, (call, token) => (services.IsTrusted(call.Caller) ? trusted : strangers).Serve(call, token));
 
-            SyncService<TRequest, TReply> Create(bool isTrusted) =>
-                new(parser, isValid, (request, token) => handler(request, isTrusted, token), maxConcurrent: 64);
+            SyncService<TRequest, TReply> Create() => new(parser, isValid, handler, maxConcurrent: 64);
         }
     }
 

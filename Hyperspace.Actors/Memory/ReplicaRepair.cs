@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
@@ -22,6 +24,10 @@ internal sealed class ReplicaRepair(MemoryServices services)
 
     // Fingerprints also differ if the other peer has more records. Remembering such pairs avoids listing the same IDs in every check.
     private readonly ConcurrentDictionary<(PeerId Peer, ulong Theirs, ulong Offered), bool> _verified = new();
+
+    // A stranger chooses its ring, and the members can report the notes as missing in every check.
+    private readonly ExchangeBudget _strangerBytes = new(MemoryLimits.ReplicationFactor * (services.Options.MaxStrangerBytes ?? StrangerLimits.MaxNoteBytes));
+    private readonly Lock _gate = new();
 
     /// <summary>Repairs an author's records. Returns whether each of them now has the wanted number of copies.</summary>
     /// <param name="author">The author.</param>
@@ -143,6 +149,23 @@ internal sealed class ReplicaRepair(MemoryServices services)
         }
 
         var envelopes = services.Store.Find(author == services.LocalPeerId ? null : vnode, ids);
-        return await services.Replicas.PutAsync(peer, envelopes, token).ConfigureAwait(false) is null;
+        return TryCharge(author, envelopes.Sum(envelope => (long)envelope.Bytes.Length))
+            && await services.Replicas.PutAsync(peer, envelopes, token).ConfigureAwait(false) is null;
+    }
+
+    private bool TryCharge(PeerId author, long bytes)
+    {
+        if (author == services.LocalPeerId || services.IsTrusted(author))
+        {
+            return true;
+        }
+
+        lock (_gate)
+        {
+            var now = services.Time.GetUtcNow();
+            var isAllowed = _strangerBytes.Allows(isRepeat: false, now);
+            _strangerBytes.Spend(isAllowed ? bytes : 0, now);
+            return isAllowed;
+        }
     }
 }

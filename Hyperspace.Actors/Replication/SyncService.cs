@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Replication;
@@ -7,20 +8,17 @@ namespace Hyperspace.Actors.Replication;
 /// <summary>Serves sync requests from neighbors, with a limit on concurrent requests.</summary>
 /// <param name="parser">The request parser.</param>
 /// <param name="isValid">A predicate that validates a request.</param>
-/// <param name="handler">The function that produces the reply to a request.</param>
+/// <param name="handler">The function that produces the reply to a request of a caller.</param>
 /// <param name="maxConcurrent">The maximum number of concurrent requests. Additional requests are rejected, and their senders retry later.</param>
 internal sealed class SyncService<TRequest, TReply>(
     MessageParser<TRequest> parser,
     Predicate<TRequest> isValid,
-    Func<TRequest, CancellationToken, Task<TReply>> handler,
-    int maxConcurrent = SyncService<TRequest, TReply>.DefaultMaxConcurrent
+    Func<TRequest, PeerId, CancellationToken, Task<TReply>> handler,
+    int maxConcurrent
 )
     where TRequest : IMessage<TRequest>
     where TReply : IMessage
 {
-    /// <summary>The default limit on concurrent sync requests. The limit is needed because each request reads from a record store.</summary>
-    public const int DefaultMaxConcurrent = 16;
-
     private int _activeRequests;
 
     /// <summary>Handles a call to the sync RPC method.</summary>
@@ -35,7 +33,7 @@ internal sealed class SyncService<TRequest, TReply>(
                 throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent sync requests. Try again later.");
             }
 
-            reply = await handler(request, cancellationToken).ConfigureAwait(false);
+            reply = await handler(request, call.Caller, cancellationToken).ConfigureAwait(false);
         }
         finally
         {

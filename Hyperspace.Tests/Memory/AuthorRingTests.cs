@@ -147,6 +147,29 @@ public class AuthorRingTests
     }
 
     [Fact]
+    public async Task Ring_of_a_stranger_cannot_make_a_replica_send_notes_beyond_the_daily_budget()
+    {
+        var (author, clock) = (RatingsTests.CreateIdentity(99), new HybridClock(TimeProvider.System));
+        var notes = new LocalNotes(author, clock, MemoryPeer.Key(), MemoryPeer.Words, []);
+        var note = notes.Decide(new MemoryCommands.Store("", Note, Audience.Public), MemoryPeer.Now).Records[0];
+        await using var mesh = await MemoryMesh.StartAsync(2, FrequentChecks with { MaxStrangerBytes = 1 }, prepare: WriteNoteAsync);
+        var (replica, member) = (mesh.Members[0], mesh.Members[1]);
+        replica.Directory.Set(author.PeerId.ToString(), PeerRelation.Stranger);
+
+        // The member acknowledges every write and stores nothing.
+        member.Node.Handle(RpcMethods.MemoryPut, (_, _) => AsyncEnumerable.Repeat(ReadOnlyMemory<byte>.Empty, 1));
+        mesh.Index.Publish(RingRecords.SealRing(author, [member.Id], clock.Next()));
+        await Eventually.TrueAsync(() => replica.Link.Calls.Count(call => call.Method == RpcMethods.MemoryDigest) >= 3, what: "two checks have ended");
+        Assert.Single(replica.Link.Calls, call => call.Method == RpcMethods.MemoryPut);
+
+        async Task WriteNoteAsync(int peer, string directory)
+        {
+            await using var store = new NoteStore(directory);
+            await store.WriteAsync(new MemoryChange(note.Scope.Vnode, peer == 0 ? [note.Envelope] : [], []));
+        }
+    }
+
+    [Fact]
     public async Task Private_notes_publish_nothing_and_a_slow_member_is_not_replaced_by_a_stranger()
     {
         await using var mesh = await MemoryMesh.StartAsync(5, isStranger: i => i == 4);
