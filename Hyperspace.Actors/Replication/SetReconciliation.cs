@@ -44,14 +44,6 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <summary>The reason that the sync was aborted, or null if it was not aborted.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>The number of records found missing so far, including records that have since been fetched.</summary>
-    public int MissingCount => _requested.Count;
-
-    /// <summary>
-    /// The number of missing records for which the neighbor has answered a request so far. A record counts even if the neighbor no longer had it.
-    /// </summary>
-    public int FetchedCount => _requested.Count - _wanted.Count;
-
     /// <summary>Returns the next request to send, or null if the sync is finished or aborted.</summary>
     public SetSyncRequest? NextRequest()
     {
@@ -84,10 +76,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
         return _pending;
     }
 
-    /// <summary>
-    /// Processes the neighbor's reply to the last request. This method does not handle the records in the reply. The caller does, and must accept a record only
-    /// if <see cref="WasRequested"/> returns true for it.
-    /// </summary>
+    /// <summary>Processes the neighbor's reply to the last request. The caller verifies and stores the records in the reply.</summary>
     public void Process(SetSyncReply reply)
     {
         var pending = _pending ?? throw new InvalidOperationException("Received a reply while no request is pending.");
@@ -115,9 +104,6 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
 
         Failure ??= _prefixes.Count > MaxQueuedPrefixes ? "the peer's ids are split into too many ranges" : null;
     }
-
-    /// <summary>Returns true if this sync requested the envelope with the given id.</summary>
-    public bool WasRequested(string id) => _requested.Contains(id);
 
     /// <summary>Adds a summary of the stored ids for each requested id prefix to a sync reply. Stops when the reply reaches its size limit.</summary>
     public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply, int maxBytes = MaxReplyBytes)

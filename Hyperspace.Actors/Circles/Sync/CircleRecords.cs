@@ -104,16 +104,14 @@ internal sealed partial class CircleRecords(
     {
         var isLimited = network.LimitedPeers.Contains(member);
         var remainingBytes = isLimited ? MaxLimitedSyncBytes : long.MaxValue;
-        var error = await new SyncClient(new EncryptedRpc(this, circleId), network, RpcMethods.CircleSync)
+        var error = await new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync)
             .PullAsync(
                 member,
                 new SetReconciliation("", store.GetKnownIds(circleId), isLimited ? MaxLimitedSyncRecords : SetReconciliation.MaxEnvelopes),
-                (records, _) =>
-                    Task.FromResult(
-                        circles.State.Find(circleId) is { } circle
-                            && Ingest(circle, records, skipsInvalid: true)
-                            && (remainingBytes -= records.Sum(record => record.Length)) > 0
-                    ),
+                records =>
+                    circles.State.Find(circleId) is { } circle
+                    && Ingest(circle, records, skipsInvalid: true)
+                    && (remainingBytes -= records.Sum(record => record.Length)) > 0,
                 cancellationToken
             )
             .ConfigureAwait(false);

@@ -148,7 +148,6 @@ public class SetReconciliationTests
             }
 
             got.AddRange(request.Want.Take((int)reply.LookedFor).Select(id => id.ToByteArray()));
-            Assert.All(got, id => Assert.True(comparison.WasRequested(Convert.ToHexStringLower(id))));
             bytes += request.CalculateSize() + reply.CalculateSize();
             comparison.Process(reply);
         }
