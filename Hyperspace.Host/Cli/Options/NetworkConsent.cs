@@ -74,7 +74,7 @@ internal sealed class NetworkConsent(string dataDirectory)
             NetworkMode.Public =>
             [
                 "This peer joins the public network. Anyone can list its peer ID and relays in the IPFS DHT, for up to two days after it stops.",
-                "DHT servers, relays, callers and your LAN see your IP address. Gossip links the peer ID to your public tools, prices and wallet.",
+                "DHT servers, relays, callers and your LAN see your IP address. The index links the peer ID to your public tools, prices and wallet.",
                 $"To stay out, start with --network off or run 'hyperspace network off{_dataOption}'. With 'circles', only your circles are served.",
             ],
             NetworkMode.Circles =>
