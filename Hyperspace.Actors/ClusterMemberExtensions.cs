@@ -108,7 +108,6 @@ public static class ClusterMemberExtensions
                 member.GetRequiredService<ActorRegistry>(),
                 typeof(ActorKeys.Connections),
                 typeof(ActorKeys.Gossip),
-                typeof(ActorKeys.Dht),
                 typeof(ActorKeys.Channels),
                 typeof(ActorKeys.Quotas),
                 typeof(ActorKeys.Chain),

@@ -78,7 +78,4 @@ public static class ActorKeys
 
     /// <summary>Connections to peers (<c>ConnectionCommands</c>).</summary>
     public sealed class Connections;
-
-    /// <summary>The distributed hash table (<c>DhtCommands</c>).</summary>
-    public sealed class Dht;
 }

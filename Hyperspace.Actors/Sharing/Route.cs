@@ -12,18 +12,6 @@ internal enum Medium
     /// <summary>A circle record. The name is the envelope type.</summary>
     Circle,
 
-    /// <summary>A DHT value. The name is empty.</summary>
-    DhtValue,
-
-    /// <summary>A DHT provider record. The name is the key.</summary>
-    DhtProvide,
-
-    /// <summary>A DHT search for providers. The name is the key.</summary>
-    DhtSearch,
-
-    /// <summary>A DHT lookup of a peer's addresses or record. The name is empty.</summary>
-    DhtLookup,
-
     /// <summary>A record that is published to the index. The name is the envelope type.</summary>
     Index,
 

@@ -2,7 +2,6 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
-using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
@@ -30,7 +29,6 @@ public static class SharingExtensions
             .AddSingleton<IHttpTrafficLog>(s => s.GetRequiredService<SharedLog>())
             .Decorate<IRpc>((inner, log, _) => new RecordingRpc(inner, log))
             .Decorate<IPubSub>((inner, log, _) => new RecordingPubSub(inner, log))
-            .Decorate<IContentRouting>((inner, log, _) => new RecordingContentRouting(inner, log))
             .Decorate<IIndex>((inner, log, s) => s.GetRequiredService<DhtIndexRouting>().IsEnabled ? new RecordingIndex(inner, log) : inner)
             .Decorate<ICircleRecords>((inner, log, s) => new RecordingCircleRecords(inner, s.GetRequiredService<IPeerDirectory>(), log));
 

@@ -105,19 +105,18 @@ public static class TransportExtensions
     }
 
     /// <summary>
-    /// Registers the network actors <see cref="ActorKeys.Connections"/>, <see cref="ActorKeys.Gossip"/> and <see cref="ActorKeys.Dht"/>. Each has its own
-    /// supervisor, so a failure in one does not affect the other two. Call this method before registering any actors that use them.
+    /// Registers the network actors <see cref="ActorKeys.Connections"/> and <see cref="ActorKeys.Gossip"/>. Each has its own supervisor, so a failure in one
+    /// does not affect the other. Call this method before registering any actors that use them.
     /// </summary>
     public static AkkaConfigurationBuilder WithTransport(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, registry, resolver) =>
             {
                 var loggers = resolver.GetService<ILoggerFactory>();
-                var (network, pubSub, routing) = (resolver.GetService<ISwitch>(), resolver.GetService<IPubSub>(), resolver.GetService<IContentRouting>());
+                var (network, pubSub) = (resolver.GetService<ISwitch>(), resolver.GetService<IPubSub>());
                 PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count + network.LimitedPeers.Count);
                 registry.Register<ActorKeys.Connections>(system.ActorOf(ActorProps.Create(() => new ConnectionGuardian(network, loggers)), "connections"));
                 registry.Register<ActorKeys.Gossip>(system.ActorOf(ActorProps.Create(() => new GossipGuardian(pubSub, loggers)), "gossip"));
-                registry.Register<ActorKeys.Dht>(system.ActorOf(ActorProps.Create(() => new DhtGuardian(routing, loggers)), "dht"));
                 if (PeerCluster.For(system) is { } cluster)
                 {
                     GatewayRpcProxy.Serve(cluster, resolver.GetService<IRpc>());

@@ -9,12 +9,6 @@ internal static class TransportLimits
     /// <summary>The maximum number of queued dials. Further dials fail with RATE_LIMITED.</summary>
     public const int MaxQueuedDials = 128;
 
-    /// <summary>The maximum number of concurrent DHT queries. Each query contacts up to ten peers at a time.</summary>
-    public const int MaxConcurrentDhtQueries = 32;
-
-    /// <summary>The maximum number of queued DHT queries. Further queries fail with RATE_LIMITED.</summary>
-    public const int MaxQueuedDhtQueries = 256;
-
     /// <summary>The maximum number of gossip messages queued for one subscriber. Further messages are dropped, because gossip is best effort.</summary>
     public const int MaxQueuedMessages = 8192;
 

@@ -76,7 +76,6 @@ public class ClusterMemberTests(PostgresServer server)
             () => actors.Get<ActorKeys.Connections>().Ask<Connections>(new ConnectionCommands.List(), EngineFixture.Timeout),
             connected => connected.Peers.Any(peer => peer.PeerId == id)
         );
-        Assert.NotEmpty((await actors.Get<ActorKeys.Dht>().Ask<DhtPeer>(new DhtCommands.FindPeer(id), EngineFixture.Timeout)).Addresses);
 
         var heard = new ConcurrentQueue<GossipReceived>();
         var listener = member.System.ActorOf(ActorProps.Create(() => new Collector<GossipReceived>(heard)));

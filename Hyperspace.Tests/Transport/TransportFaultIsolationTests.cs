@@ -5,7 +5,6 @@ using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;
-using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Libp2p.Switch;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -20,23 +19,19 @@ public class TransportFaultIsolationTests : LongTimeoutTestKit
     [Theory]
     [InlineData("connections")]
     [InlineData("gossip")]
-    [InlineData("dht")]
     public async Task Streams_calls_and_subscriptions_survive_the_crash_of_any_transport_actor(string victim)
     {
         await using var local = await TestSwitch.StartAsync();
         await using var remote = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(local.Switch, local.Keys, new GossipSubOptions());
         await using var pubSubThere = new GossipSubService(remote.Switch, remote.Keys, new GossipSubOptions());
-        await using var routing = new KademliaService(local.Switch);
-        await using var routingThere = new KademliaService(remote.Switch);
         await using var rpc = new RpcService(local.Switch);
         await using var rpcThere = new RpcService(remote.Switch);
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         rpcThere.Handle("slow", (_, stop) => RespondAfterAsync(release.Task, stop));
-        var (connections, gossip, dht) = (
+        var (connections, gossip) = (
             Sys.ActorOf(Props.Create(() => new ConnectionGuardian(local.Switch, NullLoggerFactory.Instance)), "connections"),
-            Sys.ActorOf(Props.Create(() => new GossipGuardian(pubSub, NullLoggerFactory.Instance)), "gossip"),
-            Sys.ActorOf(Props.Create(() => new DhtGuardian(routing, NullLoggerFactory.Instance)), "dht")
+            Sys.ActorOf(Props.Create(() => new GossipGuardian(pubSub, NullLoggerFactory.Instance)), "gossip")
         );
         gossip.Tell(new GossipCommands.Subscribe("topic"));
         await ExpectMsgAsync<GossipSubscribed>(Timeout);
@@ -60,7 +55,6 @@ public class TransportFaultIsolationTests : LongTimeoutTestKit
             return await FishForGossipAsync();
         });
         await WaitForResponseAsync<Connections>(connections, new ConnectionCommands.List(), m => m.Peers.Count == 1);
-        await WaitForResponseAsync<DhtPeer>(dht, new DhtCommands.FindPeer(remote.PeerId.ToString()), m => m.Addresses.Count > 0);
         await WaitForResponseAsync<GossipPublished>(gossip, new GossipCommands.Publish("topic", [6]), _ => true);
         Assert.DoesNotContain($"disconnected {remote.PeerId}", local.Events);
     }

@@ -42,7 +42,6 @@ internal static class HealthChecks
             ["workers"] = typeof(ActorKeys.Workers),
             ["connections"] = typeof(ActorKeys.Connections),
             ["gossip"] = typeof(ActorKeys.Gossip),
-            ["dht"] = typeof(ActorKeys.Dht),
         };
 
     /// <summary>Adds <see cref="PeerHealth"/> and its health checks.</summary>
