@@ -1,5 +1,7 @@
 using System.Net;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Kademlia;
@@ -10,8 +12,9 @@ namespace Hyperspace.Actors.Indexing;
 /// <summary>Takes the index peers from the routing table of the Hyperspace DHT.</summary>
 /// <param name="dht">The DHT.</param>
 /// <param name="network">The switch.</param>
+/// <param name="directory">The directory, or null if every peer is a stranger.</param>
 /// <param name="isEnabled">Whether this peer uses the public index. If not, it knows no index peers, so its records and keys never leave it.</param>
-internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, bool isEnabled) : IIndexRouting
+internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, IPeerDirectory? directory, bool isEnabled) : IIndexRouting
 {
     private const int MaxAddresses = 4;
 
@@ -34,8 +37,17 @@ internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, bool
     public object GetSource(PeerId caller) =>
         network.GetDistance(caller) == AddressScope.Public && network.GetRemoteIps(caller) is [var ip, ..] ? GetBlock(ip) : caller;
 
-    public IndexPeer Encode(IndexContact contact, PeerId recipient)
+    /// <summary>Returns whether a caller is neither trusted nor on a local network.</summary>
+    public bool IsPublicStranger(PeerId caller) => network.GetDistance(caller) == AddressScope.Public && directory?.IsTrusted(caller.ToString()) != true;
+
+    public IndexPeer? Encode(IndexContact contact, PeerId recipient)
     {
+        // A member that is not a server may run in circles mode, and must stay unknown to strangers.
+        if (!contact.IsServer && directory?.GetRelation(contact.Peer.ToString()) == PeerRelation.Member && !directory.IsTrusted(recipient.ToString()))
+        {
+            return null;
+        }
+
         var distance = network.GetDistance(recipient);
         var addresses = (network.Find(contact.Peer)?.Addresses ?? []).Where(address => network.IsUsable(address, distance)).Take(MaxAddresses);
         return new IndexPeer

@@ -30,8 +30,8 @@ internal interface IIndexRouting
     /// <summary>Returns whether a peer recently failed to respond.</summary>
     bool IsUnresponsive(PeerId peer);
 
-    /// <summary>Encodes a contact with the addresses that the recipient can use.</summary>
-    IndexPeer Encode(IndexContact contact, PeerId recipient);
+    /// <summary>Encodes a contact with the addresses that the recipient can use. Returns null if the recipient must not learn of the contact.</summary>
+    IndexPeer? Encode(IndexContact contact, PeerId recipient);
 
     /// <summary>Decodes a contact and stores its addresses. Returns null if the contact is invalid.</summary>
     IndexContact? Decode(IndexPeer contact, PeerId sender);

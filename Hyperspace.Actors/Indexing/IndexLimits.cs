@@ -45,6 +45,15 @@ internal static class IndexLimits
     /// <summary>The maximum number of requests that are served for one peer or public address block per minute.</summary>
     public const int RequestsPerMinute = 1200;
 
+    /// <summary>The maximum size of the requests and responses that are served for the strangers of one public address block per day, in bytes.</summary>
+    public const int CallerBytesPerDay = 64_000_000;
+
+    /// <summary>The number of bytes that a second of processing counts toward <see cref="CallerBytesPerDay"/>.</summary>
+    public const int CallerBytesPerSecondOfWork = 1_000_000;
+
+    /// <summary>The maximum number of peers and address blocks whose requests are tracked.</summary>
+    public const int MaxTrackedCallers = 4096;
+
     /// <summary>The maximum number of own records that are republished. The oldest is dropped first.</summary>
     public const int MaxPublications = 2048;
 

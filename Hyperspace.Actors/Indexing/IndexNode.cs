@@ -90,7 +90,7 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
     {
         List<IndexKey> keys = [.. request.Keys.Distinct().Select(key => new IndexKey(key))];
         var closer = keys.SelectMany(key => GetClosest(key, IndexLimits.Replicas)).Where(contact => contact.Peer != caller).Distinct();
-        var reply = new IndexReply { Closer = { closer.Select(contact => routing.Encode(contact, caller)) } };
+        var reply = new IndexReply { Closer = { closer.Select(contact => routing.Encode(contact, caller)).OfType<IndexPeer>() } };
         switch (method)
         {
             case RpcMethods.IndexGet:

@@ -51,7 +51,7 @@ internal abstract class IndexOperation
 
     /// <summary>Collects the results in a response, and returns the keys that had results.</summary>
     protected virtual IReadOnlyCollection<IndexKey> Collect(IndexStep step, IndexReply reply, DateTimeOffset now) =>
-        [.. step.Keys.Where(key => reply.Found.Contains(key.Value))];
+        [.. step.Keys.Intersect(reply.Found.Take(IndexLimits.MaxKeys).Select(key => new IndexKey(key)))];
 }
 
 /// <summary>Finds the index peers that are closest to a key.</summary>
@@ -103,8 +103,15 @@ internal sealed class GetOperation : IndexOperation
         var budget = GetBudget(step);
         foreach (var bytes in reply.Envelopes.TakeWhile(bytes => (budget -= bytes.Length) >= 0).Where(_received.Add))
         {
-            if (_node.Open(bytes, now) is not { IsTermList: false } entry || !step.Keys.Contains(entry.Placement.Key))
+            if (_node.Open(bytes, now) is not { IsTermList: false } entry)
             {
+                return [];
+            }
+
+            if (!step.Keys.Contains(entry.Placement.Key))
+            {
+                // The record may belong to another key of this read, whose index peers must still be able to deliver it.
+                _received.Remove(bytes);
                 return [];
             }
 

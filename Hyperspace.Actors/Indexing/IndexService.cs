@@ -14,7 +14,6 @@ namespace Hyperspace.Actors.Indexing;
 /// <summary>Connects the index's state machines to RPC and timers. This type is thread-safe.</summary>
 internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchObserver
 {
-    private const int MaxRateLimitedCallers = 4096;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
@@ -27,7 +26,8 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
     private readonly ISwitch _network;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly KeyedRateLimiter<object> _requests = new(IndexLimits.RequestsPerMinute, MaxRateLimitedCallers);
+    private readonly KeyedRateLimiter<object> _requests = new(IndexLimits.RequestsPerMinute, IndexLimits.MaxTrackedCallers);
+    private readonly CallerAllowances _allowances = new();
     private readonly WakeSignal[] _wake = [new(), new(), new()];
     private ImmutableList<Subscription> _subscriptions = [];
 
@@ -170,10 +170,13 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
 
     private ReadOnlyMemory<byte> Serve(RpcCall call)
     {
-        var source = _routing.GetSource(call.Caller);
-        if (!Locked(now => _requests.TryTake(source, now)))
+        var (source, isMetered) = (_routing.GetSource(call.Caller), _routing.IsPublicStranger(call.Caller));
+        if (!Locked(now => _requests.TryTake(source, now) && (!isMetered || _allowances.Admits(source, now))))
         {
-            throw new RpcException(RpcStatus.ResourceExhausted, $"Too many index requests; the maximum is {IndexLimits.RequestsPerMinute} per minute.");
+            throw new RpcException(
+                RpcStatus.ResourceExhausted,
+                $"Too many index requests; the maximum is {IndexLimits.RequestsPerMinute} per minute and {IndexLimits.CallerBytesPerDay} bytes per day."
+            );
         }
 
         try
@@ -181,18 +184,32 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
             if (call.Method == RpcMethods.IndexSync)
             {
                 var sync = IndexSyncRequest.Parser.ParseFrom(call.Payload.Span);
-                return Locked(now => _node.ServeSync(sync, call.Caller, now)).ToByteArray();
+                return Respond(now => _node.ServeSync(sync, call.Caller, now));
             }
 
             var request = IndexRequest.Parser.ParseFrom(call.Payload.Span);
             return IndexNode.IsValid(request)
-                ? Locked(now => _node.Serve(call.Method, request, call.Caller, source, now)).ToByteArray()
+                ? Respond(now => _node.Serve(call.Method, request, call.Caller, source, now))
                 : throw new RpcException(RpcStatus.InvalidArgument, "The index request has no keys, or too many keys, IDs or records.");
         }
         catch (InvalidProtocolBufferException e)
         {
             throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {call.Method} request.", e);
         }
+
+        byte[] Respond(Func<DateTimeOffset, IMessage> serve) =>
+            Locked(now =>
+                {
+                    var startedAt = _time.GetTimestamp();
+                    var reply = serve(now);
+                    if (isMetered)
+                    {
+                        _allowances.Charge(source, call.Payload.Length + reply.CalculateSize(), _time.GetElapsedTime(startedAt), now);
+                    }
+
+                    return reply;
+                })
+                .ToByteArray();
     }
 
     private T Locked<T>(Func<DateTimeOffset, T> action)

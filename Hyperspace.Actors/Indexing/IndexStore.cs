@@ -52,10 +52,9 @@ internal sealed class IndexStore
             EnforceKeyLimit(stored, list, isInShard);
         }
 
-        while (_bytes[entry.Kind] > entry.Kind.MaxStoreBytes)
+        if (_bytes[entry.Kind] > entry.Kind.MaxStoreBytes)
         {
-            var largest = _byId.Values.Where(other => other.IsKind(entry)).GroupBy(other => other.Source).MaxBy(group => group.Sum(other => other.Size))!;
-            Remove(largest.MinBy(other => other.Arrival)!);
+            FreeSpace(entry);
         }
 
         return _byId.ContainsKey(entry.Id);
@@ -90,6 +89,23 @@ internal sealed class IndexStore
 
     public void RemoveExpired(DateTimeOffset now) => _byId.Values.Where(stored => stored.Entry.ExpiresAt <= now).ToList().ForEach(Remove);
 
+    // Scans the whole store, and therefore frees enough space for many further records.
+    private void FreeSpace(IndexEntry added)
+    {
+        var shares = new PriorityQueue<Queue<Stored>, long>();
+        foreach (var share in _byId.Values.Where(stored => stored.IsKind(added)).GroupBy(stored => stored.Source))
+        {
+            shares.Enqueue(new Queue<Stored>(share.OrderBy(stored => stored.Arrival)), -share.Sum(stored => (long)stored.Size));
+        }
+
+        while (_bytes[added.Kind] > added.Kind.MaxStoreBytes / 16 * 15 && shares.TryDequeue(out var largest, out var rank))
+        {
+            var oldest = largest.Dequeue();
+            Remove(oldest);
+            shares.Enqueue(largest, rank + oldest.Size);
+        }
+    }
+
     private void EnforceKeyLimit(Stored added, List<Stored> list, Func<IndexKey, bool> isInShard)
     {
         var (entry, limit) = (added.Entry, added.Entry.Kind.MaxRecordsPerKey);
@@ -104,8 +120,8 @@ internal sealed class IndexStore
         var terms = entry.Terms.Where(term => isInShard(term.Prefix)).Take(MaxCheckedTerms).ToList();
         if (terms.Count > 0 && terms.TrueForAll(term => GetRivals(term).Count > limit))
         {
-            // An earlier list may be the only one with some other term, so it is evicted only if its sender has several.
-            EvictOver(limit, GetRivals(terms[0]), share => share.Count() > 1 || share.Contains(added));
+            // An earlier list may be the only one with some other term, so it is evicted only if its sender wrote several.
+            EvictOver(limit, GetRivals(terms[0]), share => (share.Count() > 1 && share.First().Source is not SyncSource) || share.Contains(added));
         }
     }
 

@@ -3,6 +3,9 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Indexing;
 
+/// <summary>The source of the records that were copied from an index peer.</summary>
+internal sealed record SyncSource(PeerId Peer);
+
 /// <summary>
 /// Copies an index peer's shard from the nearest index peers, so that records outlive the peers that they were written to. Runs one sync at a time. This type
 /// does no I/O and is not thread-safe.
@@ -37,7 +40,8 @@ internal sealed class ShardSync(IndexNode node)
 
         if (peer is not null)
         {
-            _current = _progress[peer] = _progress.GetValueOrDefault(peer) is { } known && now - known.CreatedAt < CursorLifetime ? known : new Progress(now);
+            _current = _progress[peer] =
+                _progress.GetValueOrDefault(peer) is { } known && now - known.CreatedAt < CursorLifetime ? known : new Progress(peer, now);
             (_current.SyncedAt, _requests, _hasMore) = (now, 0, true);
             _wanted.Clear();
         }
@@ -45,9 +49,9 @@ internal sealed class ShardSync(IndexNode node)
         return peer;
     }
 
-    /// <summary>Returns the next request of the running sync, or null if it is complete.</summary>
+    /// <summary>Returns the next request of the running sync, or null if it is complete or this peer has stopped serving.</summary>
     public IndexSyncRequest? Next() =>
-        _current is null || (_wanted.Count == 0 && !_hasMore) || ++_requests > IndexLimits.MaxSyncRequests
+        _current is null || !node.Routing.IsServer || (_wanted.Count == 0 && !_hasMore) || ++_requests > IndexLimits.MaxSyncRequests
             ? null
             : new IndexSyncRequest
             {
@@ -70,7 +74,8 @@ internal sealed class ShardSync(IndexNode node)
             var shard = node.GetShard();
             foreach (var entry in reply.Envelopes.Take(_wanted.Count).Select(bytes => node.Open(bytes, now)).OfType<IndexEntry>())
             {
-                node.Accept(entry, entry.Envelope.Author, shard);
+                // Authors are free to create, so the records count toward the share of the peer that supplied them.
+                node.Accept(entry, progress.Source, shard);
             }
 
             for (var i = 0; i < Math.Max(1, reply.Processed) && _wanted.Count > 0; i++)
@@ -86,8 +91,10 @@ internal sealed class ShardSync(IndexNode node)
         }
     }
 
-    private sealed class Progress(DateTimeOffset createdAt)
+    private sealed class Progress(PeerId peer, DateTimeOffset createdAt)
     {
+        public SyncSource Source { get; } = new(peer);
+
         public DateTimeOffset CreatedAt => createdAt;
 
         public DateTimeOffset SyncedAt { get; set; }

@@ -92,6 +92,7 @@ public static class TransportExtensions
         services.AddSingleton(s => new DhtIndexRouting(
             s.GetRequiredService<NetworkProtocols>().Routing,
             s.GetRequiredService<ISwitch>(),
+            s.GetService<IPeerDirectory>(),
             !ServesOnlyMembers(s)
         ));
         services.AddSingleton<IndexService>();

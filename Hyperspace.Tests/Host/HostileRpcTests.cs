@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -69,10 +70,38 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.ToolStream, "", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "", "InvalidArgument")]
+    [InlineData(RpcMethods.IndexFind, "ffffffff", "InvalidArgument")]
+    [InlineData(RpcMethods.IndexFind, "0d01000000", "Payload")]
+    [InlineData(RpcMethods.IndexGet, "", "InvalidArgument")]
+    [InlineData(RpcMethods.IndexGet, "0d0100000018ffffffff0f", "Payload")]
+    [InlineData(RpcMethods.IndexSearch, "0a03010203", "InvalidArgument")]
+    [InlineData(RpcMethods.IndexSearch, "0dffffffff", "Payload")]
+    [InlineData(RpcMethods.IndexPut, "2201ff", "InvalidArgument")]
+    [InlineData(RpcMethods.IndexPut, "0d010000002201ff2200", "Payload")]
+    [InlineData(RpcMethods.IndexSync, "ffffffff", "InvalidArgument")]
+    [InlineData(RpcMethods.IndexSync, "10ffffffffffffffffff01190100000000000000", "Payload")]
     public async Task Each_method_rejects_a_payload_that_it_cannot_parse(string method, string payload, string expected)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         Assert.Equal(expected, await CallAsync(neighbour, RpcFrames.EncodeRequest(method, Convert.FromHexString(payload), Deadline, null)));
+        await target.AssertHealthyAsync();
+    }
+
+    [Theory]
+    [InlineData(IndexLimits.MaxKeys, IndexLimits.MaxKnownIds, IndexLimits.MaxPutRecords, "Payload")]
+    [InlineData(IndexLimits.MaxKeys + 1, 0, 0, "InvalidArgument")]
+    [InlineData(1, IndexLimits.MaxKnownIds + 1, 0, "InvalidArgument")]
+    [InlineData(1, 0, IndexLimits.MaxPutRecords + 1, "InvalidArgument")]
+    public async Task Index_request_is_served_only_within_its_limits(int keys, int known, int records, string expected)
+    {
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+        var request = new IndexRequest
+        {
+            Keys = { Enumerable.Range(0, keys).Select(i => (uint)i << 23) },
+            Known = { new ulong[known] },
+            Envelopes = { Enumerable.Repeat(ByteString.CopyFrom(new byte[100]), records) },
+        };
+        Assert.Equal(expected, await CallAsync(neighbour, Request(RpcMethods.IndexPut, request)));
         await target.AssertHealthyAsync();
     }
 

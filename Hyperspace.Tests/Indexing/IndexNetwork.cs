@@ -186,7 +186,7 @@ internal sealed class IndexNetwork : IDisposable
 
         public PeerId Self => Keys.PeerId;
 
-        public bool IsServer { get; }
+        public bool IsServer { get; set; }
 
         public IEnumerable<PeerId> Neighbors => _network.Peers.Where(other => other != this).Select(other => other.Self);
 

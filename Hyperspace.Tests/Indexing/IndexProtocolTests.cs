@@ -95,6 +95,20 @@ public class IndexProtocolTests
     }
 
     [Fact]
+    public void Record_returned_for_the_wrong_key_is_still_accepted_from_its_own_index_peers()
+    {
+        using var network = new IndexNetwork(2, 2);
+        var record = network.Create(network.Peers[2], Key);
+        var read = new GetOperation(network.Peers[3].Node, new IndexQuery([new(Key), new(Term)], 4096), network.Now);
+        var reply = new IndexReply { Envelopes = { ByteString.CopyFrom(record.Envelope.Bytes.Span) } };
+
+        read.OnReply(new IndexStep(network.Peers[0].Self, [new(Term)]), reply, network.Now);
+        Assert.Empty(read.Entries);
+        read.OnReply(new IndexStep(network.Peers[1].Self, [new(Key)]), reply, network.Now);
+        Assert.Equal(record.Id, Assert.Single(read.Entries).Id);
+    }
+
+    [Fact]
     public void Read_returns_the_newest_version_within_its_budget()
     {
         using var network = new IndexNetwork(6, 2);
@@ -223,6 +237,64 @@ public class IndexProtocolTests
         Assert.InRange(store.Get(new(Key), network.Now).Count(), 1, IndexNetwork.Kind.MaxRecordsPerKey);
         Assert.InRange(store.Search(new IndexKey(Term).Prefix, network.Now).Count(), 1, IndexNetwork.Kind.MaxRecordsPerKey);
         Assert.InRange(store.Bytes, 1, IndexNetwork.Kind.MaxStoreBytes);
+    }
+
+    [Fact]
+    public void Flood_that_arrives_by_sync_counts_as_one_share()
+    {
+        using var network = new IndexNetwork(2, 12);
+        var (victim, attacker) = (network.Peers[0], network.Peers[1]);
+        var honest = network.Create(network.Peers[2], Key);
+        victim.Node.Store.Add(honest, "honest", _ => true);
+        foreach (var sybil in network.Peers.Skip(3))
+        {
+            attacker.Node.Store.Add(network.Create(sybil, Key, priority: 99), sybil, _ => true);
+        }
+
+        network.Sync(victim);
+
+        Assert.Equal(IndexNetwork.Kind.MaxRecordsPerKey, victim.Node.Store.Count);
+        Assert.Same(honest, victim.Node.Store.Find(honest.Id));
+    }
+
+    [Fact]
+    public void Term_list_with_only_common_terms_does_not_displace_copied_lists()
+    {
+        using var network = new IndexNetwork(0, 2);
+        var (store, source) = (new IndexStore(), new SyncSource(network.Peers[0].Self));
+        for (var key = 1u; key <= IndexNetwork.Kind.MaxRecordsPerKey; key++)
+        {
+            store.Add(network.Create(network.Peers[0], key, terms: [Term, key]), source, _ => true);
+        }
+
+        Assert.False(store.Add(network.Create(network.Peers[1], Key, terms: [Term]), "writer", _ => true));
+    }
+
+    [Fact]
+    public void Sync_ends_when_the_peer_stops_serving()
+    {
+        using var network = new IndexNetwork(2, 0);
+        var peer = network.Peers[0];
+        peer.Sync.Begin(network.Now);
+        Assert.NotNull(peer.Sync.Next());
+
+        peer.IsServer = false;
+        Assert.Null(peer.Sync.Next());
+    }
+
+    [Fact]
+    public void Full_store_frees_space_for_several_records_at_once()
+    {
+        using var network = new IndexNetwork(0, 1);
+        var (store, evictions) = (new IndexStore(), 0);
+        for (var key = 0u; key < 200; key++)
+        {
+            var before = store.Count;
+            Assert.True(store.Add(network.Create(network.Peers[0], key), "sender", _ => true));
+            evictions += store.Count > before ? 0 : 1;
+        }
+
+        Assert.InRange(evictions, 1, (200 - store.Count) / 4);
     }
 
     [Fact]
