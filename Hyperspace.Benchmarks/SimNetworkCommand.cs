@@ -23,6 +23,10 @@ internal static class SimNetworkCommand
         var churn = new Option<double>("--churn") { Description = "The fraction of peers that are replaced per hour.", DefaultValueFactory = _ => 0.1 };
         var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
         var plot = new Option<FileInfo?>("--plot") { Description = "Write an SVG plot of traffic against the number of peers to this file." };
+        var replay = new Option<bool>("--replay")
+        {
+            Description = "Simulate the script of 'distance --only workload', and report the kilobytes of each phase.",
+        };
         var command = new Command(
             "network",
             "Simulate searches, paid calls and runs on many peers, and report each peer's traffic and the share of tools found."
@@ -35,9 +39,17 @@ internal static class SimNetworkCommand
             churn,
             seed,
             plot,
+            replay,
         };
         command.SetAction(parsed =>
         {
+            if (parsed.GetValue(replay))
+            {
+                Console.Out.WriteLine("| Peers | Join | Searches | Calls | Runs | Total |\n|--:|--:|--:|--:|--:|--:|");
+                Array.ForEach(parsed.GetValue(peers)!, count => Console.Out.WriteLine(WorkloadReplay.Run(count, parsed.GetValue(seed))));
+                return 0;
+            }
+
             var reports = parsed
                 .GetValue(peers)!
                 .Select(count => new NetworkSettings(

@@ -40,14 +40,7 @@ internal sealed class NetworkScenario
         (_settings, _internet) = (settings, new SimulatedInternet(settings.Seed));
         _index = new IndexDriver(_internet);
         _workload = new PeerWorkload(_internet, _index);
-        _internet.OnIdentified = (peer, other) =>
-        {
-            if (other.IsServer)
-            {
-                _internet.MarkSeen(peer, other);
-                _index.SyncNext(peer);
-            }
-        };
+        _internet.OnIdentified = _workload.OnIdentified;
     }
 
     private Random Random => _internet.Random;
@@ -174,13 +167,7 @@ internal sealed class NetworkScenario
         var bootstrap = _servers[Random.Next(_servers.Count)];
         var peer = Add(leaver.IsServer, leaver.Tools.Count > 0);
         peer.OfferedAt = _internet.Time.Now + PublicationMs;
-        _internet.MarkSeen(peer, bootstrap);
-        _index.Start(peer, isNew: true);
-        if (peer.Tools.Count > 0)
-        {
-            Array.ForEach(_workload.CreateOffer(peer), entry => _index.Publish(peer, entry, Purpose.Publishing));
-            _workload.StartRenewals(peer, isNew: true);
-        }
+        _workload.Join(peer, bootstrap);
     }
 
     private void Search(SimulatedPeer peer)

@@ -24,6 +24,34 @@ internal sealed class PeerWorkload(SimulatedInternet internet, IndexDriver index
 
     private Random Random => internet.Random;
 
+    /// <summary>Handles a new neighbor: adds a server to the routing table, and follows the record of a peer that stays connected.</summary>
+    public void OnIdentified(SimulatedPeer peer, SimulatedPeer other)
+    {
+        if (other.IsServer)
+        {
+            internet.MarkSeen(peer, other);
+            index.SyncNext(peer);
+        }
+
+        if (peer.Connections.GetValueOrDefault(other) == long.MaxValue)
+        {
+            internet.Call(peer, other, Purpose.Search, 0, other.Tools.Count > 0 ? WireSizes.CapabilityRecord : WireSizes.EmptyCapabilityRecord);
+            TryStart(peer, ProviderIndex.GetKey(other.Self), 'c', DiscoveryLimits.FollowInterval);
+        }
+    }
+
+    /// <summary>Starts a peer with a new identity and no state.</summary>
+    public void Join(SimulatedPeer peer, SimulatedPeer bootstrap)
+    {
+        internet.MarkSeen(peer, bootstrap);
+        index.Start(peer, isNew: true);
+        if (peer.Tools.Count > 0)
+        {
+            Array.ForEach(CreateOffer(peer), entry => index.Publish(peer, entry, Purpose.Publishing));
+            StartRenewals(peer, isNew: true);
+        }
+    }
+
     /// <summary>Gives a peer ten tools. Each name has a word that no other tool has, and all other words follow Zipf's law.</summary>
     public void CreateTools(SimulatedPeer seller) =>
         seller.Tools = [
@@ -103,8 +131,11 @@ internal sealed class PeerWorkload(SimulatedInternet internet, IndexDriver index
             if (TryStart(peer, GetRatingsKey(seller), 'p', ReputationLimits.AutomaticRatingInterval))
             {
                 Publish(peer, Ratings.IndexKind, new(GetRatingsKey(seller)), WireSizes.Rating, Purpose.Calls);
+                Publish(peer, Ratings.IndexKind, new(IndexKey.For("rater", $"{peer.Self}"), $"{seller.Number}"), WireSizes.Rating, Purpose.Calls);
+                SimulatedInternet.Gossip(peer, p => p == seller || IsRecent(p, GetRatingsKey(seller), 's'), Purpose.Calls, WireSizes.Rating);
             }
 
+            TryStart(peer, GetRatingsKey(seller), 's', ReputationLimits.FollowDuration);
             Publish(peer, MatrixRecords.Kind, new(GetSumsKey(seller, tool)), WireSizes.Sums, Purpose.Calls);
             Settle(peer, seller);
             Settle(seller, peer);
@@ -116,6 +147,8 @@ internal sealed class PeerWorkload(SimulatedInternet internet, IndexDriver index
     {
         var key = IndexKey.For("runs", $"type-{taskType}");
         var read = new GetOperation(peer.Node, new IndexQuery(TryStart(peer, key, 'g', Hour) ? [key] : [], RunExchangeLimits.MaxPullBytes / 2), internet.Now);
+        TryStart(peer, key, 's', RunExchangeLimits.TopicIdleTimeout);
+        SimulatedInternet.Gossip(peer, other => IsRecent(other, key, 's'), Purpose.Runs, WireSizes.Outline);
         index.Run(peer, read, Purpose.Runs, () =>
         {
             if (read.Entries.DistinctBy(entry => entry.Envelope.Author).Count() < RunExchangeLimits.SaturationAuthors)

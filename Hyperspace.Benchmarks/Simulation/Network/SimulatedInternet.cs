@@ -12,6 +12,9 @@ internal sealed class SimulatedInternet
     private const long ShortConnectionMs = 30_000;
     private const int DialRoundTrips = 2;
 
+    // GossipSub keeps a mesh between 5 and 12 peers.
+    private const int MeshSize = 9;
+
     // A circuit needs a connection to the relay, a request to it, and a second handshake over the longer path.
     private const int RelayedDialRoundTrips = 7;
 
@@ -132,6 +135,31 @@ internal sealed class SimulatedInternet
     /// <summary>Makes a call whose content does not matter.</summary>
     public void Call(SimulatedPeer from, SimulatedPeer to, Purpose purpose, int requestBytes, int responseBytes, Action? onResponse = null) =>
         Call<object>(from, to, purpose, requestBytes, () => (to, responseBytes), reply => (reply is null ? null : onResponse)?.Invoke());
+
+    /// <summary>
+    /// Publishes a gossip message. The author sends it to all connected subscribers, and each of them forwards it once to its mesh. The mesh is modeled as the
+    /// first connected subscribers; <c>sim gossip</c> simulates the real router.
+    /// </summary>
+    public static void Gossip(SimulatedPeer author, Func<SimulatedPeer, bool> isSubscribed, Purpose purpose, int bytes)
+    {
+        var reached = new HashSet<SimulatedPeer> { author };
+        var queue = new Queue<(SimulatedPeer Peer, SimulatedPeer From)>([(author, author)]);
+        while (queue.TryDequeue(out var hop))
+        {
+            var subscribers = hop
+                .Peer.Connections.Where(c => c.Value == long.MaxValue && c.Key.Connections.GetValueOrDefault(hop.Peer) == c.Value)
+                .Select(c => c.Key)
+                .Where(p => p.IsOnline && isSubscribed(p));
+            foreach (var to in subscribers.Take(hop.Peer == author ? int.MaxValue : MeshSize).Where(p => p != author && p != hop.From))
+            {
+                Count(hop.Peer, to, purpose, WireSizes.Gossip + bytes);
+                if (reached.Add(to))
+                {
+                    queue.Enqueue((to, hop.Peer));
+                }
+            }
+        }
+    }
 
     /// <summary>Drives a Kademlia query for the closest peers to a key.</summary>
     public void RunDhtQuery(SimulatedPeer from, DhtKey target, QueryLimits limits, Action done)

@@ -1,13 +1,16 @@
 namespace Hyperspace.Benchmarks.Simulation.Network;
 
-/// <summary>The sizes that the simulation does not derive from encoded messages, in bytes. They were measured on real peers.</summary>
+/// <summary>The sizes that the simulation does not derive from encoded messages, in bytes. They are estimates from packet traces.</summary>
 internal static class WireSizes
 {
     /// <summary>The IP bytes that each side receives for one connection: TCP, Noise, Identify, the gossip stream and closing.</summary>
-    public const int Connection = 2600;
+    public const int Connection = 3600;
 
     /// <summary>The IP bytes that each side receives for one call beyond its payload: negotiation, framing, headers and acknowledgments.</summary>
-    public const int Call = 330;
+    public const int Call = 400;
+
+    /// <summary>The IP bytes of one copy of a gossip message beyond its payload: topic, author, signature, framing, headers and the acknowledgment.</summary>
+    public const int Gossip = 320;
 
     /// <summary>The IP bytes that one side of an idle connection receives per day for keep-alives.</summary>
     public const int KeepAlivePerDay = 60_000;
@@ -19,6 +22,7 @@ internal static class WireSizes
     public const int Headers = 52;
     public const int Contact = 64;
     public const int CapabilityRecord = 5600;
+    public const int EmptyCapabilityRecord = 450;
     public const int Digest = 210;
     public const int TermListOverhead = 170;
     public const int Rating = 560;
