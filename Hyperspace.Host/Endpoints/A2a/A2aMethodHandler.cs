@@ -37,7 +37,7 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
             case "CancelTask":
                 return A2aTaskMapper.ToJson(await tasks.CancelAsync(GetRequiredId(parameters), cancellationToken));
             case "CreateTaskPushNotificationConfig":
-                return webhooks.Add(await GetActiveTaskIdAsync(GetRequiredId(parameters, "taskId"), cancellationToken), parameters);
+                return webhooks.Add((await GetActiveTaskAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id, parameters);
             case "GetTaskPushNotificationConfig":
                 var (taskId, id) = (GetRequiredId(parameters, "taskId"), GetRequiredId(parameters));
                 return webhooks.ListForTask(taskId).FirstOrDefault(h => h.Id == id)?.ToJson()
@@ -63,12 +63,19 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var id =
+        var task =
             method == "SubscribeToTask"
-                ? await GetActiveTaskIdAsync(GetRequiredId(parameters), cancellationToken)
-                : (await tasks.SendMessageAsync(parameters, agent, cancellationToken)).Id;
-        TaskView? before = null;
-        await foreach (var view in watch.WatchAsync(id, cancellationToken))
+                ? await GetActiveTaskAsync(GetRequiredId(parameters), cancellationToken)
+                : await tasks.SendMessageAsync(parameters, agent, cancellationToken);
+
+        // A fast task can end before the watch starts, and clients expect its result as updates.
+        var before = task.EndedAt is null ? task : null;
+        if (before is not null)
+        {
+            yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(before) };
+        }
+
+        await foreach (var view in watch.WatchAsync(task.Id, cancellationToken))
         {
             foreach (var update in before is null ? [new JsonObject { ["task"] = A2aTaskMapper.ToJson(view) }] : A2aTaskMapper.GetUpdates(before, view))
             {
@@ -82,11 +89,11 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
     private static string GetRequiredId(JsonElement parameters, string name = "id") =>
         parameters.FindString(name) is { Length: > 0 } id ? id : throw new A2aException(A2aError.InvalidParams, $"Missing required parameter '{name}'.");
 
-    private async Task<TaskId> GetActiveTaskIdAsync(string id, CancellationToken cancellationToken)
+    private async Task<TaskView> GetActiveTaskAsync(string id, CancellationToken cancellationToken)
     {
         var task = await tasks.GetAsync(id, cancellationToken);
         return task.EndedAt is null
-            ? task.Id
+            ? task
             : throw new A2aException(A2aError.UnsupportedOperation, $"Task '{id}' has already ended and produces no further updates.");
     }
 }
