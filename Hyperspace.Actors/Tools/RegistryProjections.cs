@@ -47,6 +47,18 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateRea
         publisher?.Tell(new PublisherCommands.Publish());
     }
 
+    /// <summary>Sends a command's reply after the neighbors have the changed tools, so that a search that follows the command finds them.</summary>
+    public void ReplyWhenDelivered(IActorRef replyTo, object reply)
+    {
+        if (publisher is null)
+        {
+            replyTo.Tell(reply);
+            return;
+        }
+
+        publisher.Tell(new PublisherCommands.ReplyWhenDelivered(replyTo, reply));
+    }
+
     private void NotifyRunner(RegisteredTool tool)
     {
         if (CanPublish)

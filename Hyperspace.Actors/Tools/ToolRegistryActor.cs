@@ -209,7 +209,7 @@ internal sealed class ToolRegistryActor : JournaledActor
             _projections.OnChanged(_state);
             decision.Events.ToList().ForEach(NotifyConnector);
             decision.Events.ToList().ForEach(LogEvent);
-            replyTo.Tell(reply(decision.Names));
+            _projections.ReplyWhenDelivered(replyTo, reply(decision.Names));
         });
     }
 

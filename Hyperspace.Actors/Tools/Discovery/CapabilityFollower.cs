@@ -110,15 +110,22 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
         Update(list => list.Expire(limited, peer.Time.GetUtcNow()));
     }
 
-    /// <summary>Serves <c>capabilities.changed</c>.</summary>
-    public IAsyncEnumerable<ReadOnlyMemory<byte>> ServeChangedAsync(RpcCall call)
+    /// <summary>Serves <c>capabilities.changed</c>. The response follows the fetch of the new record.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeChangedAsync(RpcCall call)
     {
         OnDigest(
             CapabilityDigests.Open(call.Payload, peer.Time.GetUtcNow()) is { } digest && digest.Peer == call.Caller
                 ? digest
                 : throw new RpcException(RpcStatus.InvalidArgument, "The payload is not a valid capability digest of the caller.")
         );
-        return AsyncEnumerable.Repeat(ReadOnlyMemory<byte>.Empty, 1);
+
+        // A fetch that was already in flight can return the previous record, and then starts a second one.
+        for (var i = 0; i < 2; i++)
+        {
+            await Task.WhenAll(_inFlight.Where(request => request.Value == call.Caller).Select(request => request.Key)).ConfigureAwait(false);
+        }
+
+        yield return ReadOnlyMemory<byte>.Empty;
     }
 
     private void OnConnected(PeerId neighbor, bool isLimited)

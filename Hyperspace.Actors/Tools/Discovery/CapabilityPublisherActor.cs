@@ -16,6 +16,11 @@ internal static class PublisherCommands
 {
     /// <summary>Requests a check for changes of this peer's records. Nothing is sent unless a record changed or needs to be renewed.</summary>
     public sealed record Publish;
+
+    /// <summary>Requests a reply when the connected followers and circle members have the current records, or have taken too long.</summary>
+    /// <param name="ReplyTo">The recipient of the reply.</param>
+    /// <param name="Reply">The reply.</param>
+    public sealed record ReplyWhenDelivered(IActorRef ReplyTo, object Reply);
 }
 
 /// <summary>
@@ -34,6 +39,8 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private readonly IActorRef _gossip;
     private readonly ICircleRecords _circles;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly List<PublisherCommands.ReplyWhenDelivered> _waiters = [];
+    private readonly List<Task> _deliveries = [];
     private IDisposable? _observation;
     private SignedCapabilities? _announced;
     private bool _hasOffered;
@@ -42,12 +49,17 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     public CapabilityPublisherActor(PeerServices peer, OwnRecord own, FollowerTable followers, IActorRef gossip, ICircleRecords circles)
     {
         (_peer, _own, _followers, _gossip, _circles) = (peer, own, followers, gossip, circles);
-        Receive<PublisherCommands.Publish>(_ =>
+        Receive<PublisherCommands.Publish>(_ => Schedule());
+        Receive<PublisherCommands.ReplyWhenDelivered>(waiter =>
         {
-            if (!Timers.IsTimerActive(nameof(Debounce)))
+            if (_peer.Switch.ConnectedPeers.Count + _peer.Switch.LimitedPeers.Count == 0)
             {
-                Timers.StartSingleTimer(nameof(Debounce), Due.Instance, Debounce);
+                waiter.ReplyTo.Tell(waiter.Reply);
+                return;
             }
+
+            _waiters.Add(waiter);
+            Schedule();
         });
         Receive<Due>(_ => Publish());
         Receive<GossipPublished>(_ => { });
@@ -62,16 +74,33 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         _observation = _peer.Switch.Observe(new ConnectionObserver(Self));
     }
 
-    protected override void PostStop() => _observation?.Dispose();
+    protected override void PostStop()
+    {
+        _observation?.Dispose();
+        _waiters.ForEach(waiter => waiter.ReplyTo.Tell(waiter.Reply));
+    }
+
+    private void Schedule()
+    {
+        if (!Timers.IsTimerActive(nameof(Debounce)))
+        {
+            Timers.StartSingleTimer(nameof(Debounce), Due.Instance, Debounce);
+        }
+    }
 
     private void Publish()
     {
+        _deliveries.RemoveAll(delivery => delivery.IsCompleted);
         Announce(_own.Current());
-        foreach (var update in _own.TakeCircleUpdates())
+        _deliveries.AddRange(_own.TakeCircleUpdates().Select(update => _circles.PublishAsync(update)));
+        foreach (var waiter in _waiters)
         {
-            _ = _circles.PublishAsync(update);
+            _ = Task.WhenAll(_deliveries)
+                .WaitAsync(DiscoveryLimits.DeliveryWait, _peer.Time)
+                .PipeTo(waiter.ReplyTo, success: () => waiter.Reply, failure: _ => waiter.Reply);
         }
 
+        _waiters.Clear();
         if (!Timers.IsTimerActive(nameof(DiscoveryLimits.MinIndexInterval)) && _own.TakeIndexUpdates() is { Count: > 0 } updates)
         {
             updates.ToList().ForEach(_peer.Index.Publish);
@@ -98,7 +127,8 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         var connected = _peer.Switch.ConnectedPeers.Concat(_peer.Switch.LimitedPeers).ToHashSet();
         foreach (var follower in _followers.TakeOutdated(record.Sequence, connected.Contains, _peer.Time.GetUtcNow()))
         {
-            _ = NotifyAsync(follower, digest.Value);
+            var notification = NotifyAsync(follower, digest.Value);
+            _deliveries.AddRange(connected.Contains(follower) && !_peer.Switch.IsUnresponsive(follower) ? [notification] : []);
         }
     }
 

@@ -21,6 +21,9 @@ internal static class DiscoveryLimits
     /// <summary>The minimum interval between two writes to the index. Later changes are combined.</summary>
     public static readonly TimeSpan MinIndexInterval = TimeSpan.FromSeconds(3);
 
+    /// <summary>The maximum time for which a change of the tools waits for connected followers, so that their next search shows it.</summary>
+    public static readonly TimeSpan DeliveryWait = TimeSpan.FromSeconds(2);
+
     /// <summary>The maximum number of terms in a provider's term list.</summary>
     public const int MaxProviderTerms = 128;
 
