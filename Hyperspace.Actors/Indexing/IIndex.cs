@@ -18,7 +18,7 @@ internal sealed record IndexQuery(IReadOnlyList<IndexKey> Keys, int MaxBytes)
 /// <summary>A term that a term list contains.</summary>
 /// <param name="Term">The term's key.</param>
 /// <param name="Key">The <see cref="IndexPlacement.Key"/> of the term list. An index peer can invent postings, so verify the record under this key.</param>
-internal readonly record struct Posting(IndexKey Term, IndexKey Key);
+internal readonly record struct TermPosting(IndexKey Term, IndexKey Key);
 
 /// <summary>The result of a read.</summary>
 /// <param name="Items">The items, without duplicates.</param>
@@ -48,9 +48,9 @@ internal interface IIndex
     /// <param name="terms">The terms' keys.</param>
     /// <param name="onProgress">Receives the postings so far after each response, one call at a time. May be null.</param>
     /// <param name="cancellationToken">Cancels the search.</param>
-    Task<IndexResult<Posting>> SearchAsync(
+    Task<IndexResult<TermPosting>> SearchAsync(
         IReadOnlyList<IndexKey> terms,
-        Action<IReadOnlyCollection<Posting>>? onProgress,
+        Action<IReadOnlyCollection<TermPosting>>? onProgress,
         CancellationToken cancellationToken
     );
 

@@ -132,7 +132,7 @@ internal sealed class GetOperation : IndexOperation
 internal sealed class SearchOperation : IndexOperation
 {
     private readonly HashSet<IndexKey> _terms;
-    private readonly HashSet<Posting> _postings;
+    private readonly HashSet<TermPosting> _postings;
 
     // Postings are unsigned, so they never end a search early.
     public SearchOperation(IndexNode node, IReadOnlyList<IndexKey> terms, DateTimeOffset now)
@@ -142,12 +142,12 @@ internal sealed class SearchOperation : IndexOperation
         _postings = [.. terms.SelectMany(term => node.Store.Search(term.Prefix, now)).Where(posting => _terms.Contains(posting.Term))];
     }
 
-    public IReadOnlyCollection<Posting> Postings => _postings;
+    public IReadOnlyCollection<TermPosting> Postings => _postings;
 
     protected override IReadOnlyCollection<IndexKey> Collect(IndexStep step, IndexReply reply, DateTimeOffset now)
     {
         var postings = reply.Postings.Take(IndexLimits.MaxPostingsPerPrefix * step.Keys.Count).Where(posting => _terms.Contains(new((uint)(posting >> 32))));
-        _postings.UnionWith(postings.Select(posting => new Posting(new((uint)(posting >> 32)), new((uint)posting))));
+        _postings.UnionWith(postings.Select(posting => new TermPosting(new((uint)(posting >> 32)), new((uint)posting))));
         return [];
     }
 }

@@ -64,9 +64,9 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         return new([.. read.Entries.Select(entry => entry.Envelope)], read.Lookup.IsComplete);
     }
 
-    public async Task<IndexResult<Posting>> SearchAsync(
+    public async Task<IndexResult<TermPosting>> SearchAsync(
         IReadOnlyList<IndexKey> terms,
-        Action<IReadOnlyCollection<Posting>>? onProgress,
+        Action<IReadOnlyCollection<TermPosting>>? onProgress,
         CancellationToken cancellationToken
     )
     {

@@ -69,18 +69,18 @@ internal sealed class IndexStore
             .ThenByDescending(entry => entry.Envelope.Time);
 
     /// <summary>Returns the postings under a prefix. Terms take turns, so a common term cannot crowd out a rare one.</summary>
-    public IEnumerable<Posting> Search(IndexKey prefix, DateTimeOffset now)
+    public IEnumerable<TermPosting> Search(IndexKey prefix, DateTimeOffset now)
     {
-        var (postings, counts) = (new List<(int Turn, Posting Posting)>(), new Dictionary<IndexKey, int>());
+        var (postings, counts) = (new List<(int Turn, TermPosting TermPosting)>(), new Dictionary<IndexKey, int>());
         foreach (var stored in _termLists)
         {
             foreach (var term in stored.Entry.ExpiresAt > now ? stored.Entry.GetTerms(prefix) : [])
             {
-                postings.Add((counts[term] = counts.GetValueOrDefault(term) + 1, new Posting(term, stored.Entry.Placement.Key)));
+                postings.Add((counts[term] = counts.GetValueOrDefault(term) + 1, new TermPosting(term, stored.Entry.Placement.Key)));
             }
         }
 
-        return postings.OrderBy(item => item.Turn).Take(IndexLimits.MaxPostingsPerPrefix).Select(item => item.Posting);
+        return postings.OrderBy(item => item.Turn).Take(IndexLimits.MaxPostingsPerPrefix).Select(item => item.TermPosting);
     }
 
     /// <summary>Returns the records that arrived after a cursor, in order of arrival. The cursor of each record follows it.</summary>

@@ -163,7 +163,7 @@ internal sealed class NetworkRecall(MemoryServices services)
     }
 
     /// <summary>Returns the keys of the authors with the most matching terms. Terms that few authors use have more weight.</summary>
-    private static List<IndexKey> RankAuthors(IReadOnlyList<Posting> postings, IndexKey self)
+    private static List<IndexKey> RankAuthors(IReadOnlyList<TermPosting> postings, IndexKey self)
     {
         var authorsPerTerm = postings.CountBy(posting => posting.Term).ToDictionary();
         return

@@ -15,9 +15,9 @@ internal sealed class RecordingIndex(IIndex inner, SharedLog log) : IIndex
 
     public Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken) => inner.GetAsync(query, cancellationToken);
 
-    public Task<IndexResult<Posting>> SearchAsync(
+    public Task<IndexResult<TermPosting>> SearchAsync(
         IReadOnlyList<IndexKey> terms,
-        Action<IReadOnlyCollection<Posting>>? onProgress,
+        Action<IReadOnlyCollection<TermPosting>>? onProgress,
         CancellationToken cancellationToken
     ) => inner.SearchAsync(terms, onProgress, cancellationToken);
 

@@ -56,9 +56,9 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
         }
     }
 
-    public async Task<IndexResult<Posting>> SearchAsync(
+    public async Task<IndexResult<TermPosting>> SearchAsync(
         IReadOnlyList<IndexKey> terms,
-        Action<IReadOnlyCollection<Posting>>? onProgress,
+        Action<IReadOnlyCollection<TermPosting>>? onProgress,
         CancellationToken cancellationToken
     )
     {

@@ -97,7 +97,7 @@ internal sealed class IndexNetwork : IDisposable
         return [.. read.Entries];
     }
 
-    public IReadOnlyCollection<Posting> Search(Peer caller, params uint[] terms)
+    public IReadOnlyCollection<TermPosting> Search(Peer caller, params uint[] terms)
     {
         var search = new SearchOperation(caller.Node, [.. terms.Select(term => new IndexKey(term))], Now);
         Run(caller, search);

@@ -26,7 +26,7 @@ public class IndexProtocolTests
         author.IsSilent = true;
 
         Assert.Equal(record.Id, Assert.Single(network.Get(reader, Key)).Id);
-        Assert.Equal([new Posting(new(Term), new(Key))], network.Search(reader, Term, Term + 1));
+        Assert.Equal([new TermPosting(new(Term), new(Key))], network.Search(reader, Term, Term + 1));
     }
 
     [Fact]

@@ -15,9 +15,9 @@ internal sealed class MeshIndex(IIndex shared) : IIndex
     public Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken) =>
         StallsReads ? new TaskCompletionSource<IndexResult<SignedEnvelope>>().Task.WaitAsync(cancellationToken) : shared.GetAsync(query, cancellationToken);
 
-    public Task<IndexResult<Posting>> SearchAsync(
+    public Task<IndexResult<TermPosting>> SearchAsync(
         IReadOnlyList<IndexKey> terms,
-        Action<IReadOnlyCollection<Posting>>? onProgress,
+        Action<IReadOnlyCollection<TermPosting>>? onProgress,
         CancellationToken cancellationToken
     ) => shared.SearchAsync(terms, onProgress, cancellationToken);
 

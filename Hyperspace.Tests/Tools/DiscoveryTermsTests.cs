@@ -45,7 +45,7 @@ public class DiscoveryTermsTests
     public void Providers_with_several_terms_or_a_rare_term_rank_first()
     {
         var (rare, common) = (new IndexKey(1), new IndexKey(2));
-        List<Posting> postings = [.. Enumerable.Range(1, 100).Select(i => new Posting(common, new((uint)i))), new(rare, new(200)), new(rare, new(50))];
+        List<TermPosting> postings = [.. Enumerable.Range(1, 100).Select(i => new TermPosting(common, new((uint)i))), new(rare, new(200)), new(rare, new(50))];
         Assert.Equal([50u, 200u, 1u], DiscoveryTerms.RankProviders(postings, salt: 0).Take(3).Select(provider => provider.Key.Value));
         Assert.Equal([50u, 200u, 7u], DiscoveryTerms.RankProviders(postings, salt: 7).Take(3).Select(provider => provider.Key.Value));
     }

@@ -50,7 +50,7 @@ internal static class DiscoveryTerms
     /// <summary>Returns the providers in a search's postings with the terms that they match, best first. Rare terms and several matches rank higher.</summary>
     /// <param name="postings">The postings, without duplicates.</param>
     /// <param name="salt">A random number that breaks ties, so that callers choose different providers and no peer ID always wins.</param>
-    public static IReadOnlyList<IGrouping<IndexKey, IndexKey>> RankProviders(IReadOnlyCollection<Posting> postings, uint salt)
+    public static IReadOnlyList<IGrouping<IndexKey, IndexKey>> RankProviders(IReadOnlyCollection<TermPosting> postings, uint salt)
     {
         var weights = postings.CountBy(posting => posting.Term).ToDictionary(term => term.Key, term => Math.Log(1 + (AssumedProviders / term.Value)));
         return

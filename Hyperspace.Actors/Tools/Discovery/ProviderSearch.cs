@@ -157,7 +157,7 @@ internal sealed class ProviderSearch(
         return (early is not { } started || (await started.Read.ConfigureAwait(false)).IsComplete) && isComplete;
 
         // The slower index peers may need new connections, so a provider that alone matches is read without waiting for them.
-        void ReadSoleProvider(IReadOnlyCollection<Posting> partial)
+        void ReadSoleProvider(IReadOnlyCollection<TermPosting> partial)
         {
             if (
                 early is null
