@@ -91,6 +91,15 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Each_retry_on_a_local_worker_has_its_own_work_id()
+    {
+        var agent = await ServeAsync(0, "flaky", (_, _) => throw new InvalidDataException("I can't."));
+        Assert.Equal("failed", Text(await RunAsync(new { task = "x", taskType = "flaky" }), "status"));
+        Assert.True(agent.Tasks.Count > 1);
+        Assert.Distinct(agent.Tasks.Select(task => Text(task, "taskId")));
+    }
+
+    [Fact]
     public async Task Cancellation_reaches_the_worker_of_a_nested_subtask()
     {
         var agent = await ServeAsync(1, "slow", (_, _) => Task.FromResult<JsonNode?>(null));

@@ -267,7 +267,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         {
             End(work, new TaskDone(null, begun.Reply.Refusal!.ToErrorText()));
         }
-        else if (_state.WorkItems.TryGetValue(session.WorkId, out var same))
+        else if (_state.WorkItems.TryGetValue(_state.GetAttemptId(session.WorkId), out var same))
         {
             // The caller lost its call and resubmitted a step that is still running.
             _state = _state.WithoutWork(work.Id).WithWork(same with { Waiters = same.Waiters.AddRange(work.Waiters) });
@@ -275,7 +275,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         else
         {
             // Replace the temporary id with the work id, which only the agent receives.
-            var named = work with { Id = session.WorkId, Session = session };
+            var named = work with { Id = _state.GetAttemptId(session.WorkId), Session = session };
             _state = _state.WithoutWork(work.Id).WithWork(named);
             if (named.Agent is null)
             {
@@ -301,6 +301,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (_state.WorkItems.TryGetValue(complete.WorkId, out var work))
         {
             Sender.Tell(new WorkAcknowledged(complete.WorkId));
+            _state = _state.Complete(work.Id);
             End(work, new TaskDone(complete.Output, complete.Error));
         }
         else

@@ -21,6 +21,7 @@ internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef?
 internal sealed record WorkersState
 {
     private const int MaxCanceled = 256;
+    private const int MaxCompleted = 256;
 
     /// <summary>The agents that are currently serving.</summary>
     public ImmutableList<Worker> Workers { get; init; } = [];
@@ -80,6 +81,21 @@ internal sealed record WorkersState
 
     /// <summary>Adds or updates a work item.</summary>
     public WorkersState WithWork(Work work) => this with { WorkItems = WorkItems.SetItem(work.Id, work) };
+
+    /// <summary>The ids of the work items that agents completed most recently, newest first.</summary>
+    public ImmutableList<string> Completed { get; init; } = [];
+
+    /// <summary>Records that an agent completed a work item.</summary>
+    public WorkersState Complete(string id) =>
+        this with
+        {
+            Completed = (Completed.Count < MaxCompleted ? Completed : Completed.RemoveAt(Completed.Count - 1)).Insert(0, id),
+        };
+
+    /// <summary>
+    /// Returns the id for an attempt at a work item. An agent ignores an id that it is still completing, so a retry that follows immediately needs a new one.
+    /// </summary>
+    public string GetAttemptId(string id) => Completed.Contains(id) ? GetAttemptId(id + "r") : id;
 
     /// <summary>Removes a completed or canceled work item.</summary>
     public WorkersState WithoutWork(string id) => this with { WorkItems = WorkItems.Remove(id) };
