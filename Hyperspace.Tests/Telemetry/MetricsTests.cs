@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Libp2p;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Tools.Invocation;
 
@@ -57,7 +58,10 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
             Assert.Equal(fail is null, reply["result"]!["ok"]!.GetValue<bool>());
         }
 
-        await buyer.CallAsync("tool.discover", new JsonObject { ["query"] = "count" });
+        // A peer that joins looks up its own key in the DHT.
+        await using var joiner = await CirclePeer.StartAsync("joiner");
+        await joiner.CallAsync("node.connect", new { multiaddr = seller.Peer.Address.ToString() });
+        await Eventually.TrueAsync(() => _attributes.ContainsKey("hyperspace.dht.lookup.duration"));
     }
 
     public Task DisposeAsync() => Task.CompletedTask;
@@ -86,7 +90,6 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
     [Fact]
     public async Task Documented_metrics_table_matches_the_instruments()
     {
-        await Eventually.TrueAsync(() => _attributes.ContainsKey("hyperspace.dht.lookup.duration"));
         var documented = Rows().Matches(await File.ReadAllTextAsync(Path.Combine(Root(), "docs", "telemetry.md"))).ToDictionary(m => m.Groups["name"].Value);
         var lines = _instruments
             .Values.OrderBy(i => i.Name, StringComparer.Ordinal)

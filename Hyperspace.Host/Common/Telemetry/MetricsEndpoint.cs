@@ -37,7 +37,8 @@ internal sealed class MetricsEndpoint(IServiceProvider services) : IDisposable
             .ConfigureServices(meterServices => meterServices.AddSingleton(services.GetRequiredService<Actors.Identity.PeerIdentity>()))
             .ConfigureResource(TelemetryExport.ConfigurePeerResource)
             .AddPeerMeters()
-            .AddPrometheusExporter()
+            // By default, the exporter repeats its previous response for 300 ms.
+            .AddPrometheusExporter(exporter => exporter.ScrapeResponseCacheDurationMilliseconds = 0)
             .Build();
         var pipeline = new ApplicationBuilder(services);
         pipeline.UseOpenTelemetryPrometheusScrapingEndpoint(_meters, null, Path, null, null);
