@@ -7,7 +7,7 @@ namespace Hyperspace.Benchmarks;
 internal static class SimNetworkCommand
 {
     // Gives every size a similar number of searches and run time.
-    private const double PeerHours = 60_000;
+    private const double PeerHours = 2400;
 
     public static Command Create(Option<bool> json)
     {
@@ -17,7 +17,7 @@ internal static class SimNetworkCommand
             DefaultValueFactory = _ => [100, 1000, 10_000],
             AllowMultipleArgumentsPerToken = true,
         };
-        var hours = new Option<double?>("--hours") { Description = "The duration, in virtual hours (default: 24, or less for more than 2,500 peers)." };
+        var hours = new Option<double?>("--hours") { Description = "The duration, in virtual hours (default: 24, or less for more than 100 peers)." };
         var reachable = new Option<double>("--reachable") { Description = "The fraction of peers that are index peers.", DefaultValueFactory = _ => 0.1 };
         var dropping = new Option<double>("--dropping") { Description = "The fraction of index peers that drop requests." };
         var churn = new Option<double>("--churn") { Description = "The fraction of peers that are replaced per hour.", DefaultValueFactory = _ => 0.1 };
