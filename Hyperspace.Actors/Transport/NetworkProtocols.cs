@@ -32,13 +32,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
 
     // Background synchronization would use up a limited circuit within seconds.
-    private static readonly HashSet<string> BulkMethods =
-    [
-        RpcMethods.MemoryDigest,
-        RpcMethods.MemoryMissing,
-        RpcMethods.MemoryOwn,
-        RpcMethods.MemoryPut,
-    ];
+    private static readonly HashSet<string> BulkMethods = [RpcMethods.MemoryDigest, RpcMethods.MemoryMissing, RpcMethods.MemoryOwn, RpcMethods.MemoryPut];
 
     /// <summary>The source that is completed when the actors have registered their RPC handlers.</summary>
     public required TaskCompletionSource HandlersRegistered { get; init; }
