@@ -92,7 +92,9 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
             if (i > 0)
             {
                 await node.Switch.DialAsync(_peers[i - 1].Switch.Address);
-                await Eventually.TrueAsync(() => dht.RoutingTableSize > 0 && _peers[i - 1].Dht.RoutingTableSize > 0);
+
+                // The previous peer's table is not empty, so its size does not show that it has identified the new peer.
+                await Eventually.TrueAsync(() => dht.RoutingTableSize > 0 && _peers[i - 1].Dht.GetClosestServers(0, count).Contains(node.PeerId));
             }
         }
     }
