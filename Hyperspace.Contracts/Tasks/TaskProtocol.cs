@@ -38,6 +38,9 @@ public enum WorkStatus
 
     /// <summary>The task or step was canceled.</summary>
     Canceled,
+
+    /// <summary>The step is waiting for an answer, or the task cannot continue without one. The task has not ended.</summary>
+    InputRequired,
 }
 
 /// <summary>The input, budget and timeout of a task.</summary>
@@ -110,6 +113,12 @@ public static class TaskCommands
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
+    /// <summary>Answers one of the task's <see cref="TaskView.Questions"/>. Replies once the answer is persisted, and the task continues.</summary>
+    /// <param name="TaskId">The task ID.</param>
+    /// <param name="StepId">The step that asked, or null if the task has only one open question.</param>
+    /// <param name="Input">The answer as JSON text. An approval is answered with true, false, "yes" or "no".</param>
+    public sealed record Answer(TaskId TaskId, string? StepId, string Input) : ITaskMessage;
+
     /// <summary>Asks a task how much it actually spent of the budget that a session reserved for it. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;
 
@@ -161,7 +170,25 @@ public sealed record TaskStepView(
 {
     /// <summary>The ID of the subtask that runs the step's nested plan, or null if the step has no nested plan or has not started.</summary>
     public TaskId? Subtask { get; init; }
+
+    /// <summary>The step's attempts, oldest first.</summary>
+    public IReadOnlyList<StepAttempt> Attempts { get; init; } = [];
 }
+
+/// <summary>One attempt to run a step.</summary>
+/// <param name="Worker">The tool that was called, or null for a nested plan or an approval.</param>
+/// <param name="StartedAt">The time at which the attempt started, in UTC, or null if an older version recorded the attempt.</param>
+/// <param name="EndedAt">The time at which the attempt ended, in UTC, or null if it is still running or an older version recorded it.</param>
+/// <param name="Cost">The cost of the attempt.</param>
+/// <param name="Error">The error code and message, if the attempt failed.</param>
+public sealed record StepAttempt(ToolId? Worker, DateTimeOffset? StartedAt, DateTimeOffset? EndedAt, Amount Cost, string? Error);
+
+/// <summary>A question that a task's caller must answer with <see cref="TaskCommands.Answer"/>.</summary>
+/// <param name="StepId">The step that asked.</param>
+/// <param name="Text">The question as text.</param>
+/// <param name="Data">Structured data that came with the question as JSON text, or null.</param>
+/// <param name="IsApproval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
+public sealed record TaskQuestion(string StepId, string Text, string? Data, bool IsApproval);
 
 /// <summary>A snapshot of a task.</summary>
 /// <param name="Id">The task ID.</param>
@@ -189,6 +216,14 @@ public sealed record TaskView(
 {
     /// <summary>Whether the task has ended and is recorded as a run.</summary>
     public bool IsRecorded { get; init; }
+
+    /// <summary>The open questions, in plan order.</summary>
+    public IReadOnlyList<TaskQuestion> Questions { get; init; } = [];
+
+    /// <summary>
+    /// The complete output as MCP content blocks (text, image, audio, resource, resource_link), each as JSON text. Empty if the output has no files or links.
+    /// </summary>
+    public IReadOnlyList<string> Blocks { get; init; } = [];
 }
 
 /// <summary>A summary of a task in the task list.</summary>
