@@ -1,9 +1,10 @@
 using System.Net;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>The HTTP clients for A2A agents. Redirects are disabled because they could leak credentials. Each call sets its own timeout.</summary>
+/// <summary>The HTTP clients for A2A agents. Only same-origin redirects are followed. Each call sets its own timeout.</summary>
 internal sealed class A2aHttpClients : IDisposable
 {
     private readonly Lazy<HttpClient> _unrestricted = new(() => CreateClient(new SocketsHttpHandler()));
@@ -35,6 +36,6 @@ internal sealed class A2aHttpClients : IDisposable
         handler.ConnectTimeout = TimeSpan.FromSeconds(10);
         handler.PooledConnectionLifetime = TimeSpan.FromMinutes(5);
         handler.MaxResponseHeadersLength = 64;
-        return new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        return new HttpClient(new SameOriginRedirectHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan };
     }
 }
