@@ -59,6 +59,13 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
     public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
     {
         var config = McpToolConfiguration.Parse(configuration);
+        var mask = servers.FindSpec(config.Server)?.CreateMask();
+        var run = await CallAsync(definition, config, parameters, cancellationToken).ConfigureAwait(false);
+        return mask is null ? run : run.Mask(mask);
+    }
+
+    private async Task<ToolRunResult> CallAsync(ToolDefinition definition, McpToolConfiguration config, string parameters, CancellationToken cancellationToken)
+    {
         using var place = processes.Take(config.IsStateless ? config.Server : null);
         if (place.Process is { } other)
         {

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 
@@ -26,7 +27,6 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     public static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(15);
 
     private const string StdioScheme = "stdio://";
-    private const int MinSecretLength = 6;
 
     /// <summary>The headers to add to each request to an HTTP server.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ImmutableDictionary<string, string>.Empty;
@@ -80,16 +80,11 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     /// <summary>Returns whether both specs have the same server, environment, headers and sandbox settings.</summary>
     public bool IsSame(McpServerSpec other) => Key == other.Key && IsSame(Env, other.Env) && IsSame(Headers, other.Headers) && IsSame(Sandbox, other.Sandbox);
 
-    /// <summary>
-    /// Removes the values of the server's environment variables and headers from text that the server produced, because those values may be secrets.
-    /// </summary>
-    public string Redact(string text) =>
-        Env
-            .Values.Concat(Headers.Values)
-            .Concat(Headers.Values.Select(v => v[(v.LastIndexOf(' ') + 1)..]))
-            .Where(secret => secret.Length >= MinSecretLength)
-            .OrderByDescending(secret => secret.Length)
-            .Aggregate(text, (rest, secret) => rest.Replace(secret, "[secret]", StringComparison.Ordinal));
+    /// <summary>Creates the mask for the credentials among the server's environment variables and headers.</summary>
+    public CredentialMask CreateMask() => new(Env.Concat(Headers));
+
+    /// <summary>Masks the server's credentials in text that the server produced.</summary>
+    public string Redact(string text) => CreateMask().Apply(text);
 
     private static bool IsSame(IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
         one.Count == other.Count && one.All(e => other.TryGetValue(e.Key, out var value) && value == e.Value);

@@ -69,7 +69,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new((Refusal?)null);
 
     public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        SendAndReadAsync(CreateRequest(configuration, parameters), cancellationToken);
+        SendAndReadAsync(CreateRequest(configuration, parameters), CreateMask(configuration), cancellationToken);
 
     public Task<ToolRunResult> RunAsync(
         ToolDefinition definition,
@@ -77,9 +77,9 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         string parameters,
         PricedCall call,
         CancellationToken cancellationToken
-    ) => SendAndReadAsync(CreateSignedRequest(definition, configuration, parameters, call), cancellationToken);
+    ) => SendAndReadAsync(CreateSignedRequest(definition, configuration, parameters, call), CreateMask(configuration), cancellationToken);
 
-    private async Task<ToolRunResult> SendAndReadAsync(HttpRequestMessage prepared, CancellationToken cancellationToken)
+    private async Task<ToolRunResult> SendAndReadAsync(HttpRequestMessage prepared, CredentialMask mask, CancellationToken cancellationToken)
     {
         using var request = prepared;
         try
@@ -91,7 +91,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
                 return ToolRunResult.Failure(ErrorCodes.TooLarge, $"The endpoint's response exceeds {ToolLimits.MaxResultBytes} bytes.");
             }
 
-            var run = ToResult(bytes, response.Content.Headers.ContentType);
+            var run = ToResult(bytes, response.Content.Headers.ContentType).Mask(mask);
             return response.IsSuccessStatusCode
                 ? run
                 : ToolRunResult.Failure(
@@ -113,7 +113,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
     /// is a token. The stream ends with an error if a token or the body exceeds its size limit.
     /// </summary>
     public IAsyncEnumerable<ToolToken> StreamAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        StreamAsync(CreateRequest(configuration, parameters), cancellationToken);
+        StreamAsync(CreateRequest(configuration, parameters), CreateMask(configuration), cancellationToken);
 
     public IAsyncEnumerable<ToolToken> StreamAsync(
         ToolDefinition definition,
@@ -121,11 +121,15 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         string parameters,
         PricedCall call,
         CancellationToken cancellationToken
-    ) => StreamAsync(CreateSignedRequest(definition, configuration, parameters, call), cancellationToken);
+    ) => StreamAsync(CreateSignedRequest(definition, configuration, parameters, call), CreateMask(configuration), cancellationToken);
 
     public void Dispose() => _client.Dispose();
 
-    private async IAsyncEnumerable<ToolToken> StreamAsync(HttpRequestMessage prepared, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ToolToken> StreamAsync(
+        HttpRequestMessage prepared,
+        CredentialMask mask,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         using var request = prepared;
         request.Headers.Accept.ParseAdd("text/event-stream");
@@ -161,7 +165,10 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
             var tokens = new TokenReader(body, type?.MediaType == "text/event-stream");
             while (await tokens.ReadAsync(cancellationToken).ConfigureAwait(false) is { } token)
             {
-                yield return token;
+                yield return token with
+                {
+                    Text = mask.Apply(token.Text),
+                };
             }
         }
     }
@@ -201,6 +208,12 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         }
 
         return request;
+    }
+
+    private static CredentialMask CreateMask(string configuration)
+    {
+        using var document = StrictJson.Parse(configuration);
+        return new(GetHeaders(document.RootElement)?.EnumerateObject().Select(h => KeyValuePair.Create(h.Name, h.Value.ToString())) ?? []);
     }
 
     private static JsonElement? GetHeaders(JsonElement configuration) =>

@@ -80,6 +80,18 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         };
     }
 
+    /// <summary>Masks the provider's credentials. Servers echo rejected credentials, and some also echo accepted credentials.</summary>
+    public ToolRunResult Mask(CredentialMask mask) =>
+        mask.IsEmpty
+            ? this
+            : this with
+            {
+                Error = Error is null ? null : mask.Apply(Error),
+                Content = Content == Structured ? mask.ApplyToJson(Content) : mask.Apply(Content),
+                Structured = Structured is null ? null : mask.ApplyToJson(Structured),
+                Blocks = [.. Blocks.Select(b => new ContentBlock { Json = mask.ApplyToJson(b.Json), Data = b.Data })],
+            };
+
     /// <summary>Converts the result to its wire format.</summary>
     /// <param name="duration">The duration of the run.</param>
     public ToolOutcome ToOutcome(TimeSpan duration) =>
