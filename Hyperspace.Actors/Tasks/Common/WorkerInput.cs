@@ -32,6 +32,8 @@ internal static class WorkerInput
     /// <summary>The name of the tool parameter that tells a worker who called it, for which task, and which parent tasks that task has.</summary>
     public const string Task = "task";
 
+    private const string Files = "files";
+    private const string Text = "text";
     private const string Lineage = "lineage";
 
     private static readonly JsonSerializerOptions JsonOptions = new(JsonSerializerDefaults.Web)
@@ -66,6 +68,19 @@ internal static class WorkerInput
             parameters[Data] = node;
         }
 
+        // Tools that accept files receive the text, data and files of a message separately. Other tools find the files in their data.
+        if (node is JsonObject parts && IsMultipart(parts) && (propertyNames.Contains(Files) || (parts.ContainsKey(Files) && propertyNames.Contains(Data))))
+        {
+            var text = parts[Text]!.DeepClone();
+            if (propertyNames.Contains(Files))
+            {
+                parameters = (JsonObject)parts.DeepClone();
+                parameters.Remove(Text);
+            }
+
+            parameters[Message] = text;
+        }
+
         if (propertyNames.Contains(Task))
         {
             parameters[Task] = JsonSerializer.SerializeToNode(origin, JsonOptions);
@@ -94,6 +109,15 @@ internal static class WorkerInput
     /// Parses the JSON in which a caller describes the task that it is calling a worker for. Returns null if the JSON is missing or malformed.
     /// </summary>
     public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
+
+    // The input of a task that was sent as an A2A message: {"text", "data"?, "files"?}.
+    private static bool IsMultipart(JsonObject input) =>
+        input.Count > 1
+        && input[Text]?.GetValueKind() == JsonValueKind.String
+        && input.All(p => p.Key is Text or Data || (p is { Key: Files, Value: JsonArray files } && files.All(IsFile)));
+
+    private static bool IsFile(JsonNode? file) =>
+        file is JsonObject fields && (fields.ContainsKey(Data) || fields.ContainsKey("uri")) && fields.All(f => f.Key is Data or "uri" or "name" or "mimeType");
 
     private static T? Read<T>(string json)
         where T : class

@@ -25,16 +25,27 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
     // A few recent messages are enough to find the agent's last reply.
     private const int HistoryLength = 4;
 
+    // The names of a file's fields in the tool's parameters, in A2A 0.3 and in A2A 1.0.
+    private static readonly (string Name, string Legacy, string Current)[] FileFields =
+    [
+        ("data", "bytes", "raw"),
+        ("uri", "uri", "url"),
+        ("mimeType", "mimeType", "mediaType"),
+        ("name", "name", "filename"),
+    ];
+
     /// <summary>Sends a message and yields the agent's responses until the stream ends or the caller stops enumerating.</summary>
-    /// <param name="arguments">The tool's parameters: message, data, contextId and taskId.</param>
+    /// <param name="arguments">The tool's parameters: message, data, files, contextId and taskId.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
     public async IAsyncEnumerable<A2aAgentResponse> SendAsync(JsonElement arguments, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        // A new task returns immediately, because its id is needed to cancel it. For an answer, an immediate response would only repeat the question.
+        var isBlocking = arguments.GetStringOrNull("taskId") is not null;
         var parameters = new JsonObject
         {
             ["message"] = CreateMessage(arguments),
-            ["configuration"] = agent.IsLegacy ? new JsonObject { ["blocking"] = false } : new JsonObject { ["returnImmediately"] = true },
+            ["configuration"] = agent.IsLegacy ? new JsonObject { ["blocking"] = isBlocking } : new JsonObject { ["returnImmediately"] = !isBlocking },
         };
         using var request = agent.Streams
             ? CreateRequest("SendStreamingMessage", "message/stream", HttpMethod.Post, "message:stream", parameters)
@@ -161,6 +172,16 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
             );
         }
 
+        foreach (var file in arguments.GetArrayOrEmpty("files"))
+        {
+            parts.Add(CreateFilePart(file));
+        }
+
+        if (parts.Count > 1 && arguments.GetStringOrNull("message") is "")
+        {
+            parts.Remove(text);
+        }
+
         var message = new JsonObject
         {
             ["messageId"] = Guid.NewGuid().ToString(),
@@ -180,11 +201,25 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
             message["kind"] = "message";
             foreach (var part in parts)
             {
-                part!["kind"] = part["text"] is null ? "data" : "text";
+                part!["kind"] = part.AsObject().GetAt(0).Key;
             }
         }
 
         return message;
+    }
+
+    private JsonObject CreateFilePart(JsonElement file)
+    {
+        var part = new JsonObject();
+        foreach (var (name, legacy, current) in FileFields)
+        {
+            if (file.GetStringOrNull(name) is { } value)
+            {
+                part[agent.IsLegacy ? legacy : current] = value;
+            }
+        }
+
+        return agent.IsLegacy ? new JsonObject { ["file"] = part } : part;
     }
 
     private sealed class LimitedStream(Stream inner) : CountedStream(inner)

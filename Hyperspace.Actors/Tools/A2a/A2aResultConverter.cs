@@ -17,7 +17,9 @@ namespace Hyperspace.Actors.Tools.A2a;
 internal static class A2aResultConverter
 {
     /// <summary>Converts a finished or interrupted task, a message or an error to a tool result.</summary>
-    public static ToolRunResult ToResult(A2aAgentResponse response)
+    /// <param name="response">The agent's last response.</param>
+    /// <param name="isAnswer">Whether the call answered a question, so that the task's artifacts may predate the call.</param>
+    public static ToolRunResult ToResult(A2aAgentResponse response, bool isAnswer)
     {
         if (response.Error is { } error)
         {
@@ -34,14 +36,22 @@ internal static class A2aResultConverter
             return FromParts(GetParts(response.Body));
         }
 
-        var statusMessage = response.Body.GetPropertyOrDefault("status").GetPropertyOrDefault("message");
-        var artifacts = response.Body.GetArrayOrEmpty("artifacts").SelectMany(GetParts).ToList();
+        var status = GetParts(response.Body.GetPropertyOrDefault("status").GetPropertyOrDefault("message"));
+        var artifacts = response.Body.GetArrayOrEmpty("artifacts").SelectMany(a => JoinChunks(GetParts(a))).ToList();
+        if (artifacts.Count + status.Count == 0 && response.State is ("completed" or "input-required"))
+        {
+            status = GetParts(GetLastAgentMessage(response.Body));
+        }
+
+        var remarks = status.Where(s => !artifacts.Exists(s.HasSameContent)).ToList();
+
+        // Beside the text of an artifact, the text of the final status is only a remark such as "Done".
+        var omitsText = !isAnswer && artifacts.Exists(p => p.Text is not null);
         return response.State switch
         {
-            "completed" when artifacts.Count > 0 => FromParts(artifacts),
-            "completed" => FromParts([.. GetParts(statusMessage.ValueKind == JsonValueKind.Object ? statusMessage : GetLastAgentMessage(response.Body))]),
-            "input-required" => CreateInputRequiredResult(response, FromParts(GetParts(statusMessage))),
-            _ => CreateFailure(response, FromParts(GetParts(statusMessage)).Content, FromParts(artifacts)),
+            "completed" => FromParts([.. artifacts, .. remarks.Where(p => p.Text is null || !omitsText)]),
+            "input-required" => CreateInputRequiredResult(response, FromParts([.. artifacts, .. remarks])),
+            _ => CreateFailure(response, FromParts(status).Content, FromParts(artifacts)),
         };
     }
 
@@ -81,16 +91,31 @@ internal static class A2aResultConverter
     private static JsonElement GetLastAgentMessage(JsonElement task) =>
         task.GetArrayOrEmpty("history").LastOrDefault(m => m.GetStringOrNull("role") is { } role && role.EndsWith("agent", StringComparison.OrdinalIgnoreCase));
 
-    private static IEnumerable<JsonElement> GetParts(JsonElement parent) => parent.GetArrayOrEmpty("parts");
+    private static List<Part> GetParts(JsonElement parent) => [.. parent.GetArrayOrEmpty("parts").Select(Part.Parse)];
 
-    private static ToolRunResult FromParts(IEnumerable<JsonElement> parts)
+    // An agent stores each streamed chunk as another part of the artifact, so a chunk cannot be distinguished from a part that was sent whole.
+    private static IEnumerable<Part> JoinChunks(List<Part> parts)
+    {
+        for (var start = 0; start < parts.Count; )
+        {
+            var first = parts[start];
+            var count = 1 + parts.Skip(start + 1).TakeWhile(first.IsContinuedBy).Count();
+            var chunks = parts.GetRange(start, count);
+            yield return count == 1 ? first
+            : first.Text is not null ? first with { Text = string.Concat(chunks.Select(c => c.Text)) }
+            : first with { Bytes = [.. chunks.SelectMany(c => c.Bytes!)] };
+            start += count;
+        }
+    }
+
+    private static ToolRunResult FromParts(IEnumerable<Part> parts)
     {
         var (blocks, data, unreadableParts) = (new List<ContentBlock>(), new List<string>(), 0);
         foreach (var part in parts)
         {
-            if (part.ValueKind == JsonValueKind.Object && part.TryGetProperty("data", out var json))
+            if (part.Data is { } json)
             {
-                data.Add(json.GetRawText());
+                data.Add(json);
             }
             else if (ToContentBlock(part) is { } block)
             {
@@ -118,18 +143,15 @@ internal static class A2aResultConverter
             };
     }
 
-    private static ContentBlock? ToContentBlock(JsonElement part)
+    private static ContentBlock? ToContentBlock(Part part)
     {
-        if (part.GetStringOrNull("text") is { } text)
+        if (part.Text is { } text)
         {
             return ContentBlocks.Sanitize(new ContentBlock { Json = new JsonObject { ["type"] = "text", ["text"] = text }.ToJsonString() });
         }
 
-        // A2A 0.3 nests file fields in a "file" object.
-        var file = part.GetPropertyOrDefault("file") is { ValueKind: JsonValueKind.Object } legacy ? legacy : part;
-        var type = file.GetStringOrNull("mediaType") ?? file.GetStringOrNull("mimeType") ?? "";
-        var name = file.GetStringOrNull("filename") ?? file.GetStringOrNull("name") ?? "";
-        if ((file.GetStringOrNull("url") ?? file.GetStringOrNull("uri")) is { } url)
+        var (type, name) = (part.MediaType, part.Name);
+        if (part.Url is { } url)
         {
             var link = new JsonObject
             {
@@ -145,12 +167,7 @@ internal static class A2aResultConverter
             return ContentBlocks.Sanitize(new ContentBlock { Json = link.ToJsonString() });
         }
 
-        return
-            (file.GetPropertyOrDefault("raw") is { ValueKind: JsonValueKind.String } raw ? raw : file.GetPropertyOrDefault("bytes"))
-                is { ValueKind: JsonValueKind.String } encoded
-            && encoded.TryGetBytesFromBase64(out var bytes)
-            ? CreateFileBlock(bytes, type, name)
-            : null;
+        return part.Bytes is { } bytes ? CreateFileBlock(bytes, type, name) : null;
     }
 
     // Text files are embedded as text, and all other files as bytes.
@@ -175,4 +192,32 @@ internal static class A2aResultConverter
 
     private static bool IsText(string type) =>
         type.StartsWith("text/", StringComparison.OrdinalIgnoreCase) || type.EndsWith("json", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>A part of a message or an artifact. At most one of the first four values is set, and none if the part cannot be parsed.</summary>
+    private sealed record Part(string? Text, string? Data, string? Url, byte[]? Bytes, string MediaType, string Name)
+    {
+        public static Part Parse(JsonElement part)
+        {
+            // A2A 0.3 nests file fields in a "file" object.
+            var file = part.GetPropertyOrDefault("file") is { ValueKind: JsonValueKind.Object } legacy ? legacy : part;
+            var type = file.GetStringOrNull("mediaType") ?? file.GetStringOrNull("mimeType") ?? "";
+            var empty = new Part(null, null, null, null, type, file.GetStringOrNull("filename") ?? file.GetStringOrNull("name") ?? "");
+            var raw = file.GetPropertyOrDefault("raw") is { ValueKind: JsonValueKind.String } current ? current : file.GetPropertyOrDefault("bytes");
+            return part.GetStringOrNull("text") is { } text ? empty with { Text = text }
+                : (file.GetStringOrNull("url") ?? file.GetStringOrNull("uri")) is { } url ? empty with { Url = url }
+                : raw.ValueKind == JsonValueKind.String && raw.TryGetBytesFromBase64(out var bytes) ? empty with { Bytes = bytes }
+                : part.GetPropertyOrDefault("data") is { ValueKind: not JsonValueKind.Undefined } data ? empty with { Data = data.GetRawText() }
+                : empty;
+        }
+
+        // Two files without names are separate files, unless the second has no type either.
+        public bool IsContinuedBy(Part next) =>
+            Text is not null
+                ? next.Text is not null && (next.Name.Length == 0 || next.Name == Name)
+                : Bytes is not null
+                    && next.Bytes is not null
+                    && (next.Name.Length > 0 ? next.Name == Name : next.MediaType.Length == 0 && MediaType.Length > 0);
+
+        public bool HasSameContent(Part other) => (Text, Data, Url) == (other.Text, other.Data, other.Url) && Bytes.AsSpan().SequenceEqual(other.Bytes);
+    }
 }

@@ -1,9 +1,9 @@
+using System.Buffers.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
@@ -22,6 +22,9 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         {"type":"object","properties":{
         "message":{"type":"string","description":"The instruction or question for the agent, in natural language."},
         "data":{"description":"Structured input for the agent, as any JSON value. Default: none."},
+        "files":{"type":"array","description":"Files for the agent. Each has either data (base64) or uri. Default: none.",
+        "items":{"type":"object","properties":{"name":{"type":"string"},"mimeType":{"type":"string"},"data":{"type":"string"},
+        "uri":{"type":"string"}},"additionalProperties":false}},
         "contextId":{"type":"string","maxLength":256,"description":"Conversation id, 16 to 256 characters. Generate a UUID to start
          a conversation and reuse it in later messages. Default: the message is not part of a conversation."},
         "taskId":{"type":"string","maxLength":256,"description":"To reply to a question from the agent, pass the taskId returned
@@ -71,18 +74,16 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             );
         }
 
+        if (!arguments.RootElement.GetArrayOrEmpty("files").All(IsValidFile))
+        {
+            return ToolRunResult.Failure(ErrorCodes.InvalidParams, "Invalid 'files': each file must have either 'data' in base64 or 'uri'.");
+        }
+
         try
         {
-            var run = A2aResultConverter.ToResult(await CallAgentAsync(agent, arguments.RootElement, cancellationToken).ConfigureAwait(false));
-
-            // Servers echo rejected credentials, and some also echo accepted credentials.
-            return run with
-            {
-                Error = run.Error is { } error ? agent.Endpoint.Redact(error) : null,
-                Content = agent.Endpoint.Redact(run.Content),
-                Structured = run.Structured is { } structured ? agent.Endpoint.Redact(structured) : null,
-                Blocks = [.. run.Blocks.Select(b => new ContentBlock { Json = agent.Endpoint.Redact(b.Json), Data = b.Data })],
-            };
+            var response = await CallAgentAsync(agent, arguments.RootElement, cancellationToken).ConfigureAwait(false);
+            var isAnswer = arguments.RootElement.GetStringOrNull("taskId") is not null;
+            return A2aResultConverter.ToResult(response, isAnswer).Mask(new CredentialMask(agent.Headers));
         }
         catch (Exception e) when (IsTransportFailure(e, cancellationToken))
         {
@@ -90,13 +91,22 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         }
     }
 
+    private static bool IsValidFile(JsonElement file) =>
+        file.GetStringOrNull("data") is { } data ? file.GetStringOrNull("uri") is null && Base64.IsValid(data) : file.GetStringOrNull("uri") is not null;
+
     private async Task<A2aAgentResponse> CallAgentAsync(A2aConfiguration agent, JsonElement arguments, CancellationToken cancellationToken)
     {
         A2aAgentResponse? refused = null;
+        var answeredId = arguments.GetStringOrNull("taskId");
         foreach (var variant in agent.Interface!.GetVariants())
         {
             var client = new A2aClient(agent.IsForeign ? http.PublicOnly : http.Unrestricted, variant, agent.Headers);
-            var task = new TaskTracker();
+            var task = new A2aTaskTracker();
+            if (answeredId is not null)
+            {
+                task.BeginAnswer(await client.GetTaskAsync(answeredId, cancellationToken).ConfigureAwait(false));
+            }
+
             try
             {
                 var response = await SendAndStreamAsync(client, arguments, task, cancellationToken).ConfigureAwait(false);
@@ -107,7 +117,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
 
                 refused ??= response;
             }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && task.Id is { } id)
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && (task.Id ?? answeredId) is { } id)
             {
                 await CancelAsync(client, id).ConfigureAwait(false);
                 throw;
@@ -121,7 +131,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     private static async Task<A2aAgentResponse> SendAndStreamAsync(
         A2aClient client,
         JsonElement arguments,
-        TaskTracker task,
+        A2aTaskTracker task,
         CancellationToken cancellationToken
     )
     {
@@ -137,8 +147,8 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 }
 
                 last = response;
-                task.Id ??= response.TaskId;
-                if (response.IsFinal)
+                task.Apply(response);
+                if (response.IsFinal && !task.IsRepeatingQuestion)
                 {
                     break;
                 }
@@ -149,7 +159,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             // The task is still running, so fall back to polling.
         }
 
-        return last;
+        return task.Assemble(last);
     }
 
     /// <summary>
@@ -159,19 +169,19 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     private async Task<A2aAgentResponse> PollUntilFinishedAsync(
         A2aClient client,
         A2aAgentResponse response,
-        TaskTracker task,
+        A2aTaskTracker task,
         CancellationToken cancellationToken
     )
     {
         var (wait, failedPolls) = (InitialPollInterval, 0);
-        while (!(response.IsFinal && response.IsComplete))
+        while (!(response.IsFinal && response.IsComplete) || IsStale())
         {
             if (task.Id is null)
             {
                 return A2aAgentResponse.Unreadable("The agent's response contains neither a message nor a task.");
             }
 
-            if (!response.IsFinal)
+            if (!response.IsFinal || IsStale())
             {
                 await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
                 wait = wait * 1.3 < MaxPollInterval ? wait * 1.3 : MaxPollInterval;
@@ -183,6 +193,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 if (latest.Error is not { IsTransient: true } || ++failedPolls >= MaxFailedPolls)
                 {
                     (response, failedPolls) = (latest, 0);
+                    task.Apply(latest);
                 }
             }
             catch (Exception e) when (IsTransportFailure(e, cancellationToken) && ++failedPolls < MaxFailedPolls)
@@ -192,6 +203,8 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         }
 
         return response;
+
+        bool IsStale() => task.IsRepeatingQuestion && task.CanIdentifyQuestion;
     }
 
     /// <summary>Returns whether a request failed because of a network error or its own timeout, rather than cancellation by the caller.</summary>
@@ -209,10 +222,5 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         {
             // Best effort: the call has already ended, and the agent is unreachable.
         }
-    }
-
-    private sealed class TaskTracker
-    {
-        public string? Id { get; set; }
     }
 }

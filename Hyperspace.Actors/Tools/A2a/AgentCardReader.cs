@@ -41,8 +41,8 @@ internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, s
 }
 
 /// <summary>
-/// Reads the card of an A2A agent that is being announced. The card is either included in the request or fetched from a URL. Redirects are not followed, and
-/// the card's size is limited.
+/// Reads the card of an A2A agent that is being announced. The card is either included in the request or fetched from a URL. Only same-origin redirects are
+/// followed, and the card's size is limited.
 /// </summary>
 /// <param name="http">The HTTP clients for agents.</param>
 internal sealed class AgentCardReader(A2aHttpClients http)

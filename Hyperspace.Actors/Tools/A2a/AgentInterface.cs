@@ -46,7 +46,7 @@ internal sealed record A2aConfiguration(AgentInterface? Interface, IReadOnlyDict
     public static A2aConfiguration Parse(string configuration) => JsonSerializer.Deserialize<A2aConfiguration>(configuration, JsonSerializerOptions.Web)!;
 
     /// <summary>
-    /// The agent's URL and headers, represented as MCP server settings. A2A calls can thus reuse the MCP code that validates headers and redacts secrets.
+    /// The agent's URL and headers, represented as MCP server settings. A2A calls can thus reuse the MCP code that validates headers.
     /// </summary>
     public McpServerSpec Endpoint => new(Interface?.Url ?? "http://none", [], new Dictionary<string, string>()) { Headers = Headers };
 

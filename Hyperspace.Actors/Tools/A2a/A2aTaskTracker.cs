@@ -1,0 +1,83 @@
+using System.Text.Json;
+using Hyperspace.Actors.Tools.Common;
+
+namespace Hyperspace.Actors.Tools.A2a;
+
+/// <summary>Follows an agent's task during one call. Assembles the streamed artifacts, and recognizes a question that the call has already answered.</summary>
+internal sealed class A2aTaskTracker
+{
+    private readonly OrderedDictionary<string, List<JsonElement>> _artifacts = [];
+    private bool _hasArtifactUpdates;
+    private JsonElement _questionStatus;
+
+    /// <summary>The task's id, or null until the agent has accepted the message.</summary>
+    public string? Id { get; private set; }
+
+    /// <summary>
+    /// Whether the agent still reports the question that was answered. An agent's first response to an answer is often a snapshot of the unchanged task.
+    /// </summary>
+    public bool IsRepeatingQuestion { get; private set; }
+
+    /// <summary>Whether a new question would differ from the answered question even if its text were the same.</summary>
+    public bool CanIdentifyQuestion =>
+        (_questionStatus.GetStringOrNull("timestamp") ?? _questionStatus.GetPropertyOrDefault("message").GetStringOrNull("messageId")) is { Length: > 0 };
+
+    /// <summary>Records the state of the task before its question is answered.</summary>
+    /// <param name="asking">The task, or an error if the agent did not return the task.</param>
+    public void BeginAnswer(A2aAgentResponse asking)
+    {
+        (IsRepeatingQuestion, _questionStatus) = (true, asking.Body.GetPropertyOrDefault("status"));
+        ReplaceArtifacts(asking.Body);
+    }
+
+    /// <summary>Records a task or an update that the agent sent.</summary>
+    public void Apply(A2aAgentResponse response)
+    {
+        Id ??= response.TaskId;
+        if (response.Body.GetPropertyOrDefault("artifact") is { ValueKind: JsonValueKind.Object } artifact)
+        {
+            var id = artifact.GetStringOrNull("artifactId") ?? "";
+            if (!response.Body.GetBooleanOrFalse("append") || !_artifacts.TryGetValue(id, out var parts))
+            {
+                _artifacts[id] = parts = [];
+            }
+
+            parts.AddRange(artifact.GetArrayOrEmpty("parts"));
+            _hasArtifactUpdates = true;
+            return;
+        }
+
+        ReplaceArtifacts(response.Body);
+        IsRepeatingQuestion &=
+            response is { IsComplete: true, State: "input-required" }
+            && (_questionStatus.ValueKind == JsonValueKind.Undefined || JsonElement.DeepEquals(_questionStatus, response.Body.GetPropertyOrDefault("status")));
+    }
+
+    /// <summary>
+    /// Returns the whole task if the stream delivered its artifacts and its final status. Otherwise, returns the given response. The stream is preferred to the
+    /// agent's task store, which may not retain the chunks.
+    /// </summary>
+    public A2aAgentResponse Assemble(A2aAgentResponse last) =>
+        _hasArtifactUpdates && last is { IsFinal: true, IsMessage: false, Error: null }
+            ? last with
+            {
+                Body = JsonSerializer.SerializeToElement(
+                    new
+                    {
+                        id = Id,
+                        contextId = last.ContextId,
+                        status = last.Body.GetProperty("status"),
+                        artifacts = _artifacts.Values.Select(parts => new { parts }),
+                    }
+                ),
+            }
+            : last;
+
+    private void ReplaceArtifacts(JsonElement task)
+    {
+        foreach (var (index, artifact) in task.GetArrayOrEmpty("artifacts").Index())
+        {
+            _artifacts[artifact.GetStringOrNull("artifactId") ?? $"#{index}"] = [.. artifact.GetArrayOrEmpty("parts")];
+        }
+    }
+}
