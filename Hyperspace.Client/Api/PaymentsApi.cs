@@ -10,13 +10,13 @@ namespace Hyperspace.Client.Api;
 /// </summary>
 /// <param name="Payee">The payee's peer ID.</param>
 /// <param name="Budget">The amount to make available for payments over the channel.</param>
-/// <param name="Currency">The channel's currency.</param>
+/// <param name="Currency">The channel's currency. Defaults to the budget's currency, or else to USDC.</param>
 /// <param name="Chain">The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit.</param>
 [Method("micropayments.channel.open"), Repeatable]
 public sealed record MicropaymentsChannelOpen(
     [MaxLength(128)] string Payee,
-    decimal Budget,
-    [CurrencyCode] string Currency = "USDC",
+    BudgetTerms Budget,
+    [CurrencyCode] string? Currency = null,
     [Range(0, int.MaxValue)] int? Chain = null
 ) : IRequest<Channel>;
 

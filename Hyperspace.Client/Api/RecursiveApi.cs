@@ -31,7 +31,7 @@ public sealed record RecursiveRun(
     string? TaskType = null,
     TaskPlan? Plan = null,
     [MaxLength(128)] string? SessionId = null,
-    decimal? Budget = null,
+    BudgetTerms? Budget = null,
     [Range(1, 604_800_000)] int TimeoutMs = 600_000,
     bool Wait = true,
     bool Share = true,

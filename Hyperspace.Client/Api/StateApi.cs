@@ -16,11 +16,18 @@ public sealed record StateBegin(
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null
 ) : IRequest<Session>;
 
-/// <summary>The spending limit of a session.</summary>
-/// <param name="Max">The maximum total amount that the session may spend.</param>
-/// <param name="Currency">The currency of all amounts in the session.</param>
+/// <summary>A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}.</summary>
+/// <param name="Max">The maximum total amount to spend.</param>
+/// <param name="Currency">The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC.</param>
 [TakesBack(typeof(Budget))]
-public sealed record BudgetTerms(decimal Max, [CurrencyCode] string Currency = "USDC");
+public sealed record BudgetTerms(decimal Max, [CurrencyCode] string? Currency = null)
+{
+    /// <summary>Converts an amount to a budget in the default currency.</summary>
+    public static implicit operator BudgetTerms(decimal max) => FromDecimal(max);
+
+    /// <summary>Creates a budget in the default currency.</summary>
+    public static BudgetTerms FromDecimal(decimal max) => new(max);
+}
 
 /// <summary>Returns a session, including its trace.</summary>
 /// <param name="SessionId">The session ID.</param>

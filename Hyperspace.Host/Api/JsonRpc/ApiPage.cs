@@ -95,6 +95,7 @@ internal static class ApiPage
     private static string FormatType(Type type) =>
         type switch
         {
+            _ when type == typeof(BudgetTerms) => "amount or [BudgetTerms](#budgetterms)",
             _ when ApiRecord.IsRecordType(type) => $"[{type.Name}](#{type.Name.ToLowerInvariant()})",
             _ when type == typeof(string) => "string",
             _ when type == typeof(bool) => "boolean",

@@ -9,6 +9,7 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -211,6 +212,15 @@ internal static class ApiResults
 
     /// <summary>Converts a validated request amount to an amount in the currency with the given code.</summary>
     public static Amount ToAmount(this decimal value, string currency) => value.ToAmount(Currency.Parse(currency));
+
+    /// <summary>Converts a request's budget to an amount.</summary>
+    /// <param name="budget">The budget.</param>
+    /// <param name="currency">The currency code that the request's session or channel requires, or null if any currency is allowed.</param>
+    /// <exception cref="JsonRpcException">The budget has another currency.</exception>
+    public static Amount ToLimit(this Dto.BudgetTerms budget, string? currency) =>
+        currency is null || budget.Currency is null || budget.Currency == currency
+            ? budget.Max.ToAmount(currency ?? budget.Currency ?? Currency.Usdc.Code)
+            : throw JsonRpcException.BadParams($"'budget.currency' is {budget.Currency}, but the request is paid in {currency}. Omit 'budget.currency'.");
 
     public static Dto.Budget From(BudgetView budget) =>
         new(budget.Max.ToDecimal(), budget.Spent.ToDecimal(), budget.Reserved.ToDecimal(), budget.Remaining.ToDecimal(), budget.Max.Currency.Code);

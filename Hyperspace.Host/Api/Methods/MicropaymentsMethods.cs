@@ -67,7 +67,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
     {
         var payee = PeerIdParameter.Normalize(request.Payee, "payee");
         var chain = request.Chain is > 0 and var id ? (ulong?)id : null;
-        var budget = request.Budget.ToAmount(request.Currency);
+        var budget = request.Budget.ToLimit(request.Currency);
         var key = new ChannelKey(payee, budget.Currency);
 
         // Reuse a channel that is already open, for example after a paid call, and raise its deposit if needed to cover the budget.

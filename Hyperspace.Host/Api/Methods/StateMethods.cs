@@ -18,7 +18,7 @@ internal static class StateMethods
             ApiMethod.Create(
                 async (Dto.StateBegin request, CancellationToken ct) =>
                 {
-                    var max = request.Budget.Max.ToAmount(request.Budget.Currency);
+                    var max = request.Budget.ToLimit(null);
                     var begin = new SessionCommands.Begin(
                         request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(key)) : system.NewSessionId(),
                         request.AgentId,

@@ -121,7 +121,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private async Task<Dto.TaskResult> RunAsync(Dto.RecursiveRun request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var currency = request.SessionId is { } id ? (await actors.GetSessionAsync(id, cancellationToken)).Budget.Max.Currency : Currency.Usdc;
+        var currency = request.SessionId is { } id ? (await actors.GetSessionAsync(id, cancellationToken)).Budget.Max.Currency.Code : null;
         var audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience);
         var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
         var taskRequest = new TaskRequest(
@@ -129,7 +129,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             request.TaskType,
             request.Plan is null ? null : JsonSerializer.Serialize(request.Plan, ApiJson.Options),
             ToSessionId(request.SessionId),
-            request.Budget?.ToAmount(currency),
+            request.Budget?.ToLimit(currency),
             timeout
         )
         {

@@ -17,10 +17,10 @@ class _BudgetTermsRequired(TypedDict):
 
 
 class BudgetTerms(_BudgetTermsRequired, total=False):
-    """The spending limit of a session."""
+    """A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}."""
 
     currency: str
-    """The currency of all amounts in the session."""
+    """The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC."""
 
 
 class _JudgedResultRequired(TypedDict):

@@ -987,8 +987,8 @@ export interface MicropaymentsChannelOpenParams {
   /** The payee's peer ID. */
   payee: string
   /** The amount to make available for payments over the channel. */
-  budget: number | string
-  /** The channel's currency. Default: "USDC". */
+  budget: number | string | BudgetTerms
+  /** The channel's currency. Defaults to the budget's currency, or else to USDC. */
   currency?: string | null | undefined
   /** The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit. */
   chain?: number | null | undefined
@@ -1123,7 +1123,7 @@ export interface RecursiveRunParams {
   /** The ID of the session to charge. If omitted, the task is limited only by its own budget parameter. */
   sessionId?: string | null | undefined
   /** The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends. */
-  budget?: number | string | null | undefined
+  budget?: number | string | BudgetTerms | null | undefined
   /** The timeout for the whole task, in milliseconds. Default: 600000. */
   timeoutMs?: number | null | undefined
   /** Whether to wait for the task to end. If false, the call returns immediately, and you can poll recursive.get for the status. Default: true. */
@@ -1283,7 +1283,7 @@ export interface SharedListParams {
 /** The parameters of state.begin. */
 export interface StateBeginParams {
   /** The total budget of the session. */
-  budget: BudgetTerms
+  budget: number | string | BudgetTerms
   /** The ID of the agent that owns the session. */
   agentId?: string | null | undefined
   /** Arbitrary JSON to store and return with the session. */
@@ -1422,11 +1422,11 @@ export interface TrustSetParams {
   relation?: "trusted" | "blocked" | "stranger" | null | undefined
 }
 
-/** The spending limit of a session. */
+/** A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}. */
 export interface BudgetTerms {
-  /** The maximum total amount that the session may spend. */
+  /** The maximum total amount to spend. */
   max: number | string
-  /** The currency of all amounts in the session. Default: "USDC". */
+  /** The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC. */
   currency?: string | null | undefined
 }
 

@@ -54,6 +54,11 @@ internal static class ApiSchemas
     public static JsonObject CreateSchema(ApiMember member, bool isRequest)
     {
         var schema = isRequest && member.Type == typeof(decimal) ? new JsonObject { ["type"] = new JsonArray("number", "string") } : CreateSchema(member.Type);
+        if (member.Type == typeof(BudgetTerms))
+        {
+            schema = new JsonObject { ["anyOf"] = new JsonArray(new JsonObject { ["type"] = new JsonArray("number", "string") }, schema) };
+        }
+
         if (member.IsObject)
         {
             schema["type"] = "object";

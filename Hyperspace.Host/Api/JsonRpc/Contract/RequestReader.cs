@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -72,6 +73,7 @@ internal static class RequestReader
             _ when type == typeof(double) && value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var number) && IsAllowed(member, number) =>
                 number,
             _ when type == typeof(decimal) => ReadAmount(member, value, path),
+            _ when type == typeof(BudgetTerms) && value.ValueKind != JsonValueKind.Object => new BudgetTerms((decimal)ReadAmount(member, value, path)),
             _ when type == typeof(DateTimeOffset) && value.ValueKind == JsonValueKind.String && value.TryGetDateTimeOffset(out var time) => time,
             _ when type == typeof(byte[]) && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var bytes) => ValidateLength(
                 bytes,
@@ -196,7 +198,7 @@ internal static class RequestReader
             _ when type == typeof(bool) => "true or false",
             _ when type == typeof(int) => "an integer" + DescribeRange(member),
             _ when type == typeof(double) => "a number" + DescribeRange(member),
-            _ when type == typeof(decimal) => "an amount (a number or a decimal string)",
+            _ when type == typeof(decimal) || type == typeof(BudgetTerms) => "an amount (a number or a decimal string)",
             _ when type == typeof(byte[]) => "base64 text",
             _ when type == typeof(DateTimeOffset) => "a timestamp, such as 2026-12-31T23:59:59Z",
             _ when type == typeof(JsonElement) => member.IsObject ? "an object" : "JSON",
