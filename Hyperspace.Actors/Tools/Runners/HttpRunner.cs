@@ -248,6 +248,11 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
 
     private static ToolRunResult ToResult(byte[] body, MediaTypeHeaderValue? type)
     {
+        if (type?.MediaType == "application/vnd.hyperspace.blocks+json")
+        {
+            return ReadBlocks(body);
+        }
+
         if (IsBinary(type, body))
         {
             var block = ContentBlocks.FromBytes(body, type?.MediaType?.ToLowerInvariant() ?? "application/octet-stream");
@@ -257,6 +262,19 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         return BoundedReader.Decode(body, type?.CharSet) is { } text
             ? ToolRunResult.Success(text, UntrustedJson.Sanitize(text))
             : ToolRunResult.Failure(ErrorCodes.ToolFailed, UnknownCharset(type!));
+    }
+
+    /// <summary>Parses a response that is an array of MCP content blocks, which is how an endpoint returns named files and links.</summary>
+    private static ToolRunResult ReadBlocks(byte[] body)
+    {
+        using var json = StrictJson.Parse(UntrustedJson.Sanitize(Encoding.UTF8.GetString(body)) ?? "null");
+        var parsed = json.RootElement.ValueKind == JsonValueKind.Array ? json.RootElement.EnumerateArray().Select(ContentBlocks.Read).ToList() : [null];
+        return parsed.Contains(null)
+            ? ToolRunResult.Failure(ErrorCodes.ToolFailed, "The endpoint's response is not an array of MCP content blocks.")
+            : ToolRunResult.Success(
+                string.Join('\n', parsed.Select(block => ContentBlocks.GetText(block!) ?? $"[{ContentBlocks.Describe(block!)}]")),
+                blocks: [.. parsed.Select(block => block!)]
+            );
     }
 
     /// <summary>
