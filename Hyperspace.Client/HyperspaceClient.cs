@@ -27,6 +27,9 @@ public sealed record HyperspaceClientOptions
     /// </summary>
     public string? Folder { get; init; } = WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
+    /// <summary>The budget of the default session, which <see cref="HyperspaceClient.CallToolAsync"/> charges. The default is 1 USDC.</summary>
+    public BudgetTerms Budget { get; init; } = 1m;
+
     /// <summary>The timeout for an API call. The default is 11 minutes, because a tool call can take up to 10 minutes.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(11);
 
@@ -43,7 +46,7 @@ public sealed record HyperspaceClientOptions
 /// A client for the peer that runs on this machine. The client reconnects after the peer restarts. An interrupted call is retried only if the retry cannot
 /// cause duplicate work or a duplicate payment. This type is thread-safe.
 /// </summary>
-public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
+public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDisposable
 {
     private const int MaxAttempts = 3;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
@@ -52,6 +55,8 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     private readonly HyperspaceClientOptions _options;
     private readonly string _dataDirectory;
     private readonly HttpClient _http;
+    private readonly string _sessionKey = Guid.CreateVersion7().ToString("N");
+    private string? _sessionId;
 
     /// <summary>Creates a client. The client does not look for the running peer until the first call.</summary>
     public HyperspaceClient(HyperspaceClientOptions? options = null)
@@ -108,6 +113,61 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
         }
     }
 
+    /// <summary>Calls a tool and charges the client's default session, which begins with the first call.</summary>
+    /// <param name="tool">The tool's ID, or the name of a tool of this peer, a circle member or a trusted peer.</param>
+    /// <param name="parameters">An object that is serialized as the tool's parameters.</param>
+    /// <param name="maxPrice">The maximum price of the call. Defaults to the tool's last discovered price.</param>
+    /// <param name="cancellationToken">Cancels waiting for the result.</param>
+    /// <exception cref="HyperspaceException">The tool was not found, the peer rejected the call, or the tool failed.</exception>
+    public async Task<ToolResult> CallToolAsync(string tool, object? parameters = null, decimal? maxPrice = null, CancellationToken cancellationToken = default)
+    {
+        var id = tool.Contains('/', StringComparison.Ordinal) ? tool : await FindToolAsync(tool, cancellationToken).ConfigureAwait(false);
+
+        // The idempotency key makes concurrent first calls share one session.
+        _sessionId ??= (await CallAsync(new StateBegin(_options.Budget, IdempotencyKey: _sessionKey), cancellationToken).ConfigureAwait(false)).Id;
+        JsonElement? json = parameters is null ? null : JsonSerializer.SerializeToElement(parameters, ApiJson.Options);
+        var result = await CallAsync(new ToolInvoke(id, _sessionId, json, maxPrice), cancellationToken).ConfigureAwait(false);
+        return result.Ok ? result : throw new HyperspaceException($"{result.Error} {result.Content}".Trim(), "TOOL_FAILED");
+    }
+
+    /// <summary>Offers a function as a tool until the returned offer is disposed. The function's parameters become the tool's parameters.</summary>
+    /// <param name="name">The tool name.</param>
+    /// <param name="description">A description of the tool, written for agents.</param>
+    /// <param name="function">
+    /// The function, which may be asynchronous and may take a <see cref="CancellationToken"/>. It returns a string, a <see cref="ResultFile"/> or data. If it
+    /// throws, the caller is refunded and receives only the message of a <see cref="HyperspaceException"/>.
+    /// </param>
+    /// <param name="price">The price per call in USDC, or null for a free tool.</param>
+    /// <param name="audience">The peers that can call the tool: "public" (the default), "private" or a circle's name.</param>
+    /// <param name="cancellationToken">Cancels the registration.</param>
+    /// <exception cref="HyperspaceException">The peer rejected the tool or is unreachable.</exception>
+    public Task<FunctionOffer> OfferAsync(
+        string name,
+        string description,
+        Delegate function,
+        decimal? price = null,
+        string? audience = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        FunctionOffer.StartAsync(
+            this,
+            function,
+            (schema, provider) => new(name, description, schema, provider, Price: price, Audience: audience),
+            cancellationToken
+        );
+
+    /// <summary>Ends the default session, if a call began it, and disposes the client.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        using (_http)
+        {
+            if (Interlocked.Exchange(ref _sessionId, null) is { } session)
+            {
+                await CallAsync(new StateEnd(session)).ConfigureAwait(false);
+            }
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
@@ -116,6 +176,13 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
         request.GetConstructors().SelectMany(c => c.GetParameters()).FirstOrDefault(p => p.IsDefined(typeof(IdempotencyKeyAttribute)))?.Name is { } name
             ? JsonNamingPolicy.CamelCase.ConvertName(name)
             : null;
+
+    // Any stranger can register any name, so a name never selects a stranger's tool.
+    private async Task<string> FindToolAsync(string name, CancellationToken cancellationToken) =>
+        (await CallAsync(new ToolDiscover(name, MinScore: 0, Limit: 100), cancellationToken).ConfigureAwait(false))
+            .List!.FirstOrDefault(tool => tool.Name == name && tool.Trust != "stranger")
+            ?.Id
+        ?? throw new HyperspaceException($"No trusted peer offers a tool named '{name}'. Pass a tool ID from tool.discover.", "TOOL_NOT_FOUND");
 
     private async Task<JsonObject> SendAsync(PeerLocation peer, string method, JsonObject parameters, CancellationToken cancellationToken)
     {

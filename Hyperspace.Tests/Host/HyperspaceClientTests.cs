@@ -35,6 +35,72 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
+    public async Task Offered_function_is_called_by_name_in_the_default_session()
+    {
+        await using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory, Budget = 0.5m });
+        await using (await hyperspace.OfferAsync("add", "Adds two numbers.", (int a, int b = 1) => new { Sum = a + b }))
+        {
+            var (first, second) = (await hyperspace.CallToolAsync("add", new { a = 2, b = 3 }), await hyperspace.CallToolAsync("add", new { a = 2 }));
+            Assert.Equal(("""{"sum":5}""", """{"sum":3}"""), (first.Structured?.GetRawText(), second.Content));
+            Assert.Equal((1, 0.5m), (second.Step!.Index, second.Budget!.Max));
+            Assert.Equal("INVALID_PARAMS", (await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync("add", new { a = "x" }))).Code);
+        }
+
+        Assert.Equal("TOOL_NOT_FOUND", (await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync("add"))).Code);
+    }
+
+    [Fact]
+    public async Task Offered_function_returns_a_file_and_reveals_only_deliberate_errors()
+    {
+        await using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
+        await using var offer = await hyperspace.OfferAsync("print", "Prints a report.", PrintAsync);
+        var file = Assert.Single(ResultFile.FromBlocks((await hyperspace.CallToolAsync(offer.ToolId, new { name = "a b.pdf" })).Blocks));
+        Assert.Equal(("a b.pdf", "application/pdf", "%PDF"), (file.Name, file.MimeType, System.Text.Encoding.UTF8.GetString(file.Data!)));
+        var refused = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "" }));
+        Assert.EndsWith("Name the file.", refused.Message, StringComparison.Ordinal);
+        var failed = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "crash" }));
+        Assert.EndsWith("The function failed with an unexpected error.", failed.Message, StringComparison.Ordinal);
+
+        static async Task<ResultFile> PrintAsync(string name, CancellationToken cancellationToken)
+        {
+            await Task.Yield();
+            cancellationToken.ThrowIfCancellationRequested();
+            return name switch
+            {
+                "" => throw new HyperspaceException("Name the file."),
+                "crash" => throw new InvalidOperationException("The password is 1234."),
+                _ => new ResultFile("%PDF"u8.ToArray(), "application/pdf", name),
+            };
+        }
+    }
+
+    [Theory]
+    [InlineData("0.25")]
+    [InlineData("\"0.25\"")]
+    [InlineData("""{"max":0.25}""")]
+    [InlineData("""{"max":0.25,"currency":"USDC"}""")]
+    public async Task Every_method_accepts_the_same_budget(string budget)
+    {
+        var session = await peer.CallAsync("state.begin", new JsonObject { ["budget"] = JsonNode.Parse(budget) });
+        Assert.Equal(0.25m, session["result"]!["budget"]!["max"]!.GetValue<decimal>());
+        var run = JsonNode.Parse($$$"""{"task":"a","plan":{"steps":[{"id":"a","tool":"a/b"}]},"wait":false,"budget":{{{budget}}} }""")!.AsObject();
+        Assert.Equal(0.25m, (await peer.CallAsync("recursive.run", run))["result"]!["budget"]!.GetValue<decimal>());
+
+        // The payee is validated after the budget has been read.
+        var channel = await peer.CallAsync("micropayments.channel.open", new JsonObject { ["payee"] = "nobody", ["budget"] = JsonNode.Parse(budget) });
+        Assert.Contains("payee", channel["error"]!["message"]!.GetValue<string>(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Budget_in_another_currency_than_the_session_is_rejected()
+    {
+        using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
+        var session = await hyperspace.CallAsync(new StateBegin(1m));
+        var run = new RecursiveRun(JsonElement.Parse("\"a\""), SessionId: session.Id, Budget: new BudgetTerms(1, "EURC"));
+        Assert.Contains("budget.currency", (await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallAsync(run))).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task SDK_guide_example_matches_the_tested_code()
     {
         var folder = Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..");

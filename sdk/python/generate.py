@@ -30,11 +30,12 @@ LIVE = {"Session": "LiveSession", "Channel": "PayChannel"}
 # Streaming methods, mapped to their classes in hap_sdk/_async/streams.py.
 STREAMS = {"tool.stream": "TokenStream", "gossip.subscribe": "Subscription"}
 # Namespaces with handwritten methods, mapped to the module in hap_sdk/_async and the mixin class that provide them.
-MIXINS = {"micropayments": ("payments", "PayingClientMixin"), "recursive": ("tasks", "ServeMixin")}
+MIXINS = {"micropayments": ("payments", "PayingClientMixin"), "recursive": ("tasks", "ServeMixin"), "tool": ("tools", "ToolMixin")}
 # Methods that are not generated. Closing a Subscription unsubscribes, and ServeMixin implements serve.
 EXCLUDED = {"gossip.unsubscribe", "recursive.serve"}
 # Positional parameters of the methods that differ from the default, which is the required parameters in API order.
 POSITIONAL = {"matrix.feedback": ["result", "vote"], "tool.discover": ["query"], "micropayments.channel.pay": ["channelId", "amount", "memo"]}
+POSITIONAL.update({"tool.invoke": ["toolId", "sessionId", "params"], "state.end": ["sessionId", "result"], "recursive.run": ["task", "taskType"]})
 POSITIONAL.update({f"learning.{name}": ["taskType"] for name in ("context", "playbook", "retract")})
 POSITIONAL.update({f"selfImproving.{name}": ["taskType"] for name in ("curriculum", "get", "preview", "query", "recordTrajectory")})
 
@@ -266,11 +267,11 @@ def methods(document: Dict[str, Any]) -> str:
             spaces.setdefault(method["name"].rsplit(".", 1)[0], []).append(method)
     text = NOTE + '"""The API methods, with one class per namespace."""\n\nfrom __future__ import annotations\n\n'
     text += "from typing import Any, List, Literal, Mapping, Optional, Sequence, Union, overload\n\n"
-    text += "from .. import api\nfrom ..records import Record\nfrom .calls import Caller\n"
+    text += "from .. import api\nfrom .._arguments import Namespace\nfrom ..records import Record\nfrom .calls import Caller\n"
     text += f"from .live import {', '.join(sorted(LIVE.values()))}\n"
     imports = [("streams", ", ".join(sorted(STREAMS.values()))), *MIXINS.values()]
     text += "".join(f"from .{module} import {names}\n" for module, names in sorted(imports))
-    text += "\n\nclass Methods:\n    def __init__(self, caller: Caller) -> None:\n        self._caller = caller\n"
+    text += "\n\nclass Methods(Namespace):\n    def __init__(self, caller: Caller) -> None:\n        self._caller = caller\n"
     for space, several in sorted(spaces.items()):
         bases = ", ".join([MIXINS[space][1], "Methods"] if space in MIXINS else ["Methods"])
         text += f'\n\nclass {class_of(space)}({bases}):\n    """{space}.*"""\n'

@@ -4,6 +4,7 @@ from . import api
 from ._async.client import HAPClient
 from ._sync.client import SyncHAPClient
 from .errors import HAPError, TaskError
+from .files import File, files_of
 from .records import Record
 
-__all__ = ["HAPClient", "HAPError", "Record", "SyncHAPClient", "TaskError", "api"]
+__all__ = ["File", "HAPClient", "HAPError", "Record", "SyncHAPClient", "TaskError", "api", "files_of"]

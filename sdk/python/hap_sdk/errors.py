@@ -59,4 +59,4 @@ class HAPError(Exception):
 
 
 class TaskError(Exception):
-    """An error that a task handler raises to send its message to the task's caller. Other exceptions are only logged."""
+    """An error that a task handler or an offered function raises to send its message to the caller. Other exceptions are only logged."""

@@ -287,6 +287,27 @@ class Records(WithAsyncClient):
         free.peer_id = "q"
         self.assertEqual({"peerId": "q"}, free)
 
+    def test_positional_arguments_work_or_show_the_correct_call(self) -> None:
+        self.peer.responses["tool.invoke"] = {"ok": True}
+        self.wait_for(self.client.tool.invoke("p/t", "ses_1", {"x": 1}))
+        self.assertEqual({"x": 1}, self.peer.params("tool.invoke")[0]["params"])
+        for call, message in (
+            (lambda: self.client.tool.invoke("p/t", {"x": 1}), r"'session_id' must be a str, not dict\. Call it as invoke\(tool_id, session_id, params, max_"),
+            (lambda: self.client.tool.discover({"query": "a"}), r"'query' must be a str, not dict"),
+            (lambda: self.client.memory.store("ses_1", "text"), r"too many positional arguments\. Call it as store\(content, .*session_id=\.\.\."),
+            (lambda: self.client.recursive.serve("a", lambda a, b: a), r"takes one argument"),
+            (lambda: self.client.tool.offer(lambda a: a), r"needs a name and a description"),
+            (lambda: self.client.tool.offer(lambda *a: a, name="a", description="A."), r"'a' is positional-only"),
+        ):
+            with self.assertRaisesRegex(TypeError, message):
+                self.wait_for(call())
+        self.assertEqual(1, len(self.peer.calls))
+
+    def test_name_does_not_select_the_tool_of_a_stranger(self) -> None:
+        self.peer.responses["tool.discover"] = [{"id": "p/add", "name": "add", "trust": "stranger"}]
+        with self.assertRaisesRegex(HAPError, "TOOL_NOT_FOUND"):
+            self.wait_for(self.client.tool.call("add"))
+
     def test_non_json_parameters_are_rejected_before_sending(self) -> None:
         for wrong, expected in ((float("nan"), ValueError), (object(), TypeError)):
             with self.assertRaises(expected):

@@ -19,7 +19,7 @@ from types import CodeType
 from typing import Any, Callable, Dict, List, TypeVar
 from unittest import mock
 
-from hap_sdk import HAPClient, SyncHAPClient, TaskError, api
+from hap_sdk import File, HAPClient, HAPError, SyncHAPClient, TaskError, api, files_of
 from hap_sdk._async.tasks import Task as AsyncTask
 from hap_sdk._sync.tasks import Task
 
@@ -148,7 +148,7 @@ class RealPeers(unittest.TestCase):
         self.find("code-review")
         folder = Path(__file__).resolve().parents[1]
         guide = folder / "../../docs/sdk.md"
-        for page, number in ((folder / "README.md", 1), (guide, 1), (guide, 2)):
+        for page, number in ((folder / "README.md", 1), (folder / "README.md", 2), (guide, 1), (guide, 2)):
             sample = page.read_text("utf-8").split("```python\n")[number].split("```")[0]
             with self.subTest(page.name), contextlib.redirect_stdout(io.StringIO()):
                 self.assertTrue(self.run_sample(sample)["hyperspace"].node)
@@ -232,6 +232,48 @@ class RealPeers(unittest.TestCase):
                 crashed = self.peer.recursive.run({"numbers": ["text"]}, task_type="sum", budget=0.5)
             self.assertIn("unexpected error", crashed.error or "")
             self.assertIn("TypeError", logs.output[0])
+
+    def test_offered_function_is_called_in_one_line_and_paid(self) -> None:
+        def add(a: int, b: int = 1) -> Any:
+            """Adds two numbers."""
+            if a < 0:
+                raise TaskError("Use a positive number.")
+            return {"sum": a + b}
+
+        async def render(text: str) -> File:
+            """Renders a text."""
+            return File(text.encode(), "application/pdf", "a b.pdf")
+
+        async def run() -> None:
+            async with HAPClient(Path(self.directory.name, "provider")) as seller, HAPClient(Path(self.directory.name, "peer"), budget=0.5) as buyer:
+                adding, rendering = await seller.tool.offer(add, price=0.01), await seller.tool.offer(render)
+                result = await buyer.tool.call(adding, {"a": 2}, max_price=0.01)
+                self.assertEqual(({"sum": 3}, 0.49), (result.structured, result.budget and result.budget.remaining))
+                for params, message in (({"a": -1}, "TOOL_FAILED.*Use a positive number"), ({"a": "x"}, "INVALID_PARAMS")):
+                    with self.assertRaisesRegex(HAPError, message):
+                        await buyer.tool.call(adding.id, params, max_price=0.01)
+                self.assertEqual([File(b"%PDF", "application/pdf", "a b.pdf")], files_of(await buyer.tool.call(rendering.id, {"text": "%PDF"})))
+            self.assertNotIn("add", [tool.name for tool in self.provider.tool.list()])
+
+        asyncio.run(run())
+        with self.provider.tool.offer(add, name="plus"):
+            self.assertEqual({"sum": 5}, self.provider.tool.call("plus", {"a": 2, "b": 3}).structured)
+        with self.assertRaisesRegex(TypeError, "cannot run an async function"):
+            self.provider.tool.offer(render)
+
+    def test_plain_handler_of_the_async_client_asks_and_returns_a_file(self) -> None:
+        def book(task: AsyncTask) -> Any:
+            task.progress("Booking.")
+            return ["Booked.", File(task.task.encode(), "application/pdf", "ticket.pdf")] if task.reply_to else task.ask("Which city?")
+
+        async def run() -> None:
+            async with HAPClient(Path(self.directory.name, "provider")) as client, client.recursive.serve("book", book):
+                asked = await client.recursive.run("a trip", "book", budget={"max": 0})
+                self.assertEqual(("input-required", "Which city?"), (asked.status, asked.questions[0].text))
+                done = await client.recursive.answer(asked.task_id, "Oslo")
+                self.assertEqual(("completed", [File(b"Oslo", "application/pdf", "ticket.pdf")]), (done.status, files_of(done)))
+
+        asyncio.run(run())
 
     def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
         ended: List[str] = []

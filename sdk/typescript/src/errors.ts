@@ -31,7 +31,7 @@ export class HyperspaceError extends Error {
   }
 }
 
-/** An error that a task handler throws to send its message to the task's caller. */
+/** An error that a task handler or an offered function throws to send its message to the caller. */
 export class TaskError extends Error {
   override readonly name = 'TaskError'
 }

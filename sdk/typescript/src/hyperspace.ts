@@ -1,5 +1,6 @@
 import {
   type Api,
+  type BudgetTerms,
   type CallOptions,
   type Discovery,
   type Feedback,
@@ -16,12 +17,15 @@ import {
   type StreamResult,
   type Tool,
   type ToolDiscoverParams,
+  type ToolInvokeParams,
+  type ToolResult,
   type ToolStreamParams,
   type ToolTokens,
   methods,
 } from './api.js'
 import { Connection } from './connection.js'
 import { HyperspaceError } from './errors.js'
+import { type OfferOptions, type OfferedTool, type ToolFunction, offer } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
 import { type PeerOptions, folderOf } from './peer.js'
 import { type LiveSession, Sessions } from './sessions.js'
@@ -41,6 +45,15 @@ export type ParamsOf<M extends Method> = Named<M> extends (params: infer P, ...m
 /** The result type of an API method. */
 export type ResultOf<M extends Method> = Named<M> extends (...args: never[]) => Promise<infer R> ? R : never
 
+/** Options for a client. */
+export interface HyperspaceOptions extends PeerOptions {
+  /** The budget of the default session, which `tool.call` charges. Default: 1 USDC. */
+  budget?: number | string | BudgetTerms
+}
+
+/** Options for `tool.call`, such as `maxPrice` and an abort signal. */
+export type ToolCallOptions = Partial<Omit<ToolInvokeParams, 'toolId' | 'params'>> & CallOptions
+
 /** Session methods. A session groups an agent's calls under one budget. */
 export interface StateApi extends Omit<Api['state'], 'begin' | 'end' | 'get'> {
   /** Starts a session with a budget. The returned trace and budget stay up to date. `await using` ends the session. */
@@ -58,6 +71,13 @@ export interface ToolApi extends Omit<Api['tool'], 'discover' | 'stream'> {
   discover(params?: ToolDiscoverParams & { explain?: false | null }, options?: CallOptions): Promise<Tool[]>
   /** Finds tools, and explains an empty result. */
   discover(params: ToolDiscoverParams & { explain: true }, options?: CallOptions): Promise<Discovery>
+  /**
+   * Calls a tool and charges the client's default session, unless `sessionId` is set. Throws TOOL_FAILED if the tool fails.
+   * @param tool A discovered tool, a tool ID, or the name of a tool of this peer, a circle member or a trusted peer.
+   */
+  call(tool: string | { id: string }, params?: Record<string, unknown>, options?: ToolCallOptions): Promise<ToolResult>
+  /** Offers a function as a tool until the returned offer or the client is closed. */
+  offer<Params = any>(run: ToolFunction<Params>, options: OfferOptions): Promise<OfferedTool>
   /** Calls a streaming tool and pays per token. Payment stops when the caller stops reading. The generator returns the final result. */
   stream(params: ToolStreamParams, options?: CallOptions): AsyncGenerator<string, StreamResult>
 }
@@ -110,13 +130,15 @@ export class Hyperspace implements AsyncDisposable {
   readonly state: StateApi
   readonly tool: ToolApi
   readonly trust: Api['trust']
-  readonly #options: PeerOptions
+  readonly #options: HyperspaceOptions
   readonly #connection: Connection
   readonly #sessions: Sessions
   readonly #serving = new Map<AbortController, Promise<void>>()
+  readonly #offers = new Set<OfferedTool>()
+  #defaultSession: Promise<Session> | undefined
 
   /** Creates a client. The connection is opened on the first call. */
-  constructor(options: PeerOptions = {}) {
+  constructor(options: HyperspaceOptions = {}) {
     this.#options = options
     this.#connection = new Connection(options)
     this.#sessions = new Sessions(this.#connection)
@@ -137,7 +159,13 @@ export class Hyperspace implements AsyncDisposable {
     this.matrix = { ...api.matrix, ...this.#matrix() }
     this.recursive = { ...api.recursive, serve: (taskType, work, options) => this.#serve(taskType, work, options) }
     this.state = { ...api.state, ...this.#state() }
-    this.tool = { ...api.tool, discover: api.tool.discover as ToolApi['discover'], stream: (params, options) => this.#stream(params, options) }
+    this.tool = {
+      ...api.tool,
+      discover: api.tool.discover as ToolApi['discover'],
+      stream: (params, options) => this.#stream(params, options),
+      call: (tool, params, options) => this.#callTool(tool, params, options),
+      offer: (run, options) => offer(this.#connection, run, options, this.#offers),
+    }
     const hyperspace = this
     this.micropayments = {
       ...api.micropayments,
@@ -157,12 +185,18 @@ export class Hyperspace implements AsyncDisposable {
     return traced.has(method) ? this.#sessions.during((params as { sessionId: string }).sessionId, call) : call()
   }
 
-  /** Stops serving tasks, closes idle connections, and stops the peer if this client started it. */
+  /** Stops serving tasks and tools, ends the default session, closes idle connections, and stops the peer if this client started it. */
   async close(): Promise<void> {
     for (const stop of this.#serving.keys()) stop.abort()
     // Errors are reported to the caller of serve().
     await Promise.allSettled(this.#serving.values())
-    await this.#connection.close()
+    const session = this.#defaultSession
+    this.#defaultSession = undefined
+    try {
+      await Promise.all([...[...this.#offers].map(offered => offered.close()), session?.then(({ id }) => this.call('state.end', { sessionId: id }))])
+    } finally {
+      await this.#connection.close()
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -202,6 +236,33 @@ export class Hyperspace implements AsyncDisposable {
         if (!result) throw new HyperspaceError('INVALID_PARAMS', 'The result to rate is undefined. Check that the search returned enough results.', { method: 'matrix.feedback' })
         return this.call('matrix.feedback', { result: result as JudgedResult, vote: vote! }, options)
       },
+    }
+  }
+
+  async #callTool(tool: string | { id: string }, params?: Record<string, unknown>, { signal, ...more }: ToolCallOptions = {}): Promise<ToolResult> {
+    const options = signal && { signal }
+    const given = typeof tool === 'string' ? tool : tool?.id
+    if (!given) throw new HyperspaceError('INVALID_PARAMS', 'The tool is undefined. Check that the search returned a result.', { method: 'tool.invoke' })
+    const toolId = given.includes('/') ? given : await this.#findTool(given, options)
+    const sessionId = more.sessionId ?? (await (this.#defaultSession ??= this.#beginDefaultSession())).id
+    const result = await this.call('tool.invoke', { ...more, toolId, params, sessionId }, options)
+    if (!result.ok) throw new HyperspaceError('TOOL_FAILED', `${result.error} ${result.content}`.trim(), { method: 'tool.invoke', data: { ...result } })
+    return result
+  }
+
+  // Any stranger can register any name, so a name never selects a stranger's tool.
+  async #findTool(name: string, options?: CallOptions): Promise<string> {
+    const found = (await this.tool.discover({ query: name, minScore: 0, limit: 100 }, options)).find(tool => tool.name === name && tool.trust !== 'stranger')
+    if (found) return found.id
+    throw new HyperspaceError('TOOL_NOT_FOUND', `No trusted peer offers a tool named '${name}'. Pass a tool or an ID from tool.discover.`)
+  }
+
+  async #beginDefaultSession(): Promise<Session> {
+    try {
+      return await this.call('state.begin', { budget: this.#options.budget ?? 1 })
+    } catch (error) {
+      this.#defaultSession = undefined
+      throw error
     }
   }
 

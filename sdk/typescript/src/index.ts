@@ -1,7 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export * from './api.js'
 export { HyperspaceError, TaskError } from './errors.js'
+export { type ResultFile, filesOf } from './files.js'
 export * from './hyperspace.js'
+export type { OfferOptions, OfferedTool, ToolFunction } from './offers.js'
 export type { ClientOptions, MicropaymentsClient, PaidResponse, PaymentChannel } from './payments.js'
 export type { PeerOptions } from './peer.js'
 export type { LiveSession } from './sessions.js'

@@ -1,4 +1,4 @@
-import type { Channel, ChannelPayment, FetchReceipt, Fetched } from './api.js'
+import type { BudgetTerms, Channel, ChannelPayment, FetchReceipt, Fetched } from './api.js'
 import { HyperspaceError } from './errors.js'
 import type { Hyperspace } from './hyperspace.js'
 
@@ -30,7 +30,7 @@ export interface ClientOptions {
   /** The maximum price of one request. Default: 0.10. */
   maxPrice?: number | string
   /** The maximum total cost of all requests. Ignored if `sessionId` is set. Default: 1. */
-  budget?: number | string
+  budget?: number | string | BudgetTerms
   /** The currency of `maxPrice` and `budget`. Default: USDC. */
   currency?: string
   /** The session to charge. Default: a new session owned by the client. */
@@ -92,7 +92,8 @@ export class MicropaymentsClient implements AsyncDisposable {
         throw new HyperspaceError('OPERATION_DENIED', `The peer can pay only from its own wallet, ${walletAddress}. Omit 'wallet', or pass that address.`)
       }
     }
-    return sessionId ?? (await this.#hyperspace.state.begin({ agentId: 'micropayments.Client', budget: { max: budget, currency } })).id
+    const terms = typeof budget === 'object' ? { currency, ...budget } : { max: budget, currency }
+    return sessionId ?? (await this.#hyperspace.state.begin({ agentId: 'micropayments.Client', budget: terms })).id
   }
 }
 

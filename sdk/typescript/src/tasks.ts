@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Api, AssignedTask, CallOptions, CancelledTask, RecursiveServeParams } from './api.js'
 import type { Connection } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
+import { blocksOf } from './files.js'
 
 // The peer retains a worker's tasks for one minute after a disconnect.
 const reconnectDelayMs = 1000
@@ -14,11 +15,13 @@ export interface Task extends AssignedTask {
   readonly signal: AbortSignal
   /** Sends a one-sentence progress update to the caller. Never fails: an update that cannot be delivered is dropped. */
   progress(sentence: string): Promise<void>
+  /** Creates a question for the handler to return. The answer arrives as a new task whose `replyTo` is this task's `taskId`. */
+  ask(question: string, data?: unknown): object
 }
 
 /**
- * A task handler. Returns the task's output as a string or JSON data. If the handler throws, the task fails and the caller is refunded. The
- * caller receives only the message of a `TaskError`. Other errors are printed locally.
+ * A task handler. Returns a string, JSON data, a question, a file, or an array of files and strings. If the handler throws, the task fails and the
+ * caller is refunded. The caller receives only the message of a `TaskError`. Other errors are printed locally.
  */
 export type DoTask = (task: Task) => unknown
 
@@ -39,7 +42,7 @@ export interface RecursiveApi extends Omit<Api['recursive'], 'serve'> {
 interface RunningTask {
   readonly taskId: string
   readonly stop: AbortController
-  result?: { output: unknown } | { error: string }
+  result?: { output: unknown; blocks?: object[] } | { error: string }
   /** Resolves when the task has finished and its result was sent. */
   run?: Promise<void>
 }
@@ -99,9 +102,12 @@ export class Worker {
         if (!(error instanceof HyperspaceError) && !stop.signal.aborted) throw error
       }
     }
+    const ask = (question: string, data?: unknown) => ({ state: 'input-required', taskId, question, data })
     let result: RunningTask['result']
     try {
-      result = { output: (await this.#handler({ ...assigned, signal: stop.signal, progress })) ?? '' }
+      const output = (await this.#handler({ ...assigned, signal: stop.signal, progress, ask })) ?? ''
+      const blocks = await blocksOf(output)
+      result = blocks ? { output: '', blocks } : { output }
     } catch (error) {
       // An unexpected error can contain secrets, so it stays on this machine.
       if (!(error instanceof TaskError) && !stop.signal.aborted) console.error(`Task ${taskId} failed:`, error)

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Hyperspace, TaskError } from '../dist/esm/index.js'
+import { Hyperspace, TaskError, filesOf } from '../dist/esm/index.js'
 
 const command = process.env.HYPERSPACE_PROGRAM
 const skip = command ? false : 'HYPERSPACE_PROGRAM is not set.'
@@ -75,6 +75,35 @@ test('a worker is paid for a completed task, and a thrown error fails the task',
   assert.deepEqual([failed.status, failed.spent], ['failed', 0])
   assert.match(failed.error, /'nothing' has no numbers/)
   assert.match((await caller.recursive.run({ task: { numbers: [] }, taskType: 'sum', budget: 0.5 })).error, /failed with an unexpected error/)
+  ended.abort()
+  await serving
+})
+
+test('an offered function is called in one line, and a thrown error is refunded', { skip }, async () => {
+  const add = ({ a, b }) => (a < 0 ? Promise.reject(new TaskError('Use a positive number.')) : { sum: a + b })
+  const offered = await worker.tool.offer(add, { description: 'Adds two numbers.', price: 0.01 })
+  const { structured, budget } = await caller.tool.call(offered, { a: 2, b: 3 }, { maxPrice: 0.01 })
+  assert.deepEqual([structured, budget.remaining], [{ sum: 5 }, 0.99])
+  const failed = await caller.tool.call(offered.id, { a: -1 }).catch(error => error)
+  assert.deepEqual([failed.code, failed.data.cost, failed.data.content], ['TOOL_FAILED', 0, 'Use a positive number.'])
+  assert.deepEqual((await worker.tool.call('add', { a: 1, b: 1 })).structured, { sum: 2 })
+  await offered.close()
+  assert.deepEqual(await worker.tool.list(), [])
+})
+
+test('files and questions pass through tools and tasks', { skip }, async () => {
+  const pdf = text => new File([text], 'a b.pdf', { type: 'application/pdf' })
+  const describe = result => filesOf(result).map(({ name, mimeType, data }) => [name, mimeType, data.toString()])
+  const offered = await worker.tool.offer(({ text }) => pdf(text), { name: 'render', description: 'Renders a text.' })
+  assert.deepEqual(describe(await caller.tool.call(offered, { text: '%PDF' })), [['a b.pdf', 'application/pdf', '%PDF']])
+  await offered.close()
+
+  const ended = new AbortController()
+  const serving = worker.recursive.serve('book', ({ task, replyTo, ask }) => (replyTo ? ['Booked.', pdf(task)] : ask('Which city?')), { signal: ended.signal })
+  await waitForWorker('book')
+  const asked = await caller.recursive.run({ task: 'a trip', taskType: 'book', budget: { max: 0 } })
+  assert.deepEqual([asked.status, asked.questions[0].text], ['input-required', 'Which city?'])
+  assert.deepEqual(describe(await caller.recursive.answer({ taskId: asked.taskId, input: 'Oslo' })), [['a b.pdf', 'application/pdf', 'Oslo']])
   ended.abort()
   await serving
 })

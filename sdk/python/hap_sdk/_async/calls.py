@@ -5,11 +5,11 @@ from __future__ import annotations
 import itertools
 import logging
 import time
-from typing import Any, Awaitable, Callable, Dict, Iterator, List, Mapping, Optional, Type, TypeVar, cast
+from typing import Any, Awaitable, Callable, Dict, Iterator, List, Mapping, Optional, Type, TypeVar, Union, cast
 from weakref import WeakValueDictionary
 
 from .. import _rpc as rpc
-from ..api import IDEMPOTENCY_KEYS, REPEATABLE
+from ..api import IDEMPOTENCY_KEYS, REPEATABLE, Amount, BudgetTerms
 from ..errors import HAPError
 from .._http import Address, NoResponse
 from .._peer import PeerProcess
@@ -19,6 +19,7 @@ from .io import sleep
 from .live import Live, LiveSession
 
 T = TypeVar("T")
+Budget = Union[Amount, BudgetTerms, Record]
 
 _START_TIMEOUT = 60.0
 _log = logging.getLogger("hap_sdk")
@@ -27,13 +28,19 @@ _log = logging.getLogger("hap_sdk")
 class Caller:
     """Calls a peer's API methods, resolving the peer's address for each attempt."""
 
-    def __init__(self, find: Callable[[], Address], program: Optional[PeerProcess], retries: int, timeout: float, folder: Callable[[], Optional[str]]) -> None:
+    def __init__(
+        self, find: Callable[[], Address], program: Optional[PeerProcess], retries: int, timeout: float, folder: Callable[[], Optional[str]], budget: Budget
+    ) -> None:
         self._find, self._program, self._folder = find, program, folder
         self._backoffs = [0.1 * 3**attempt for attempt in range(retries)]
         self._timeout = timeout
         self._was_reached = False
         self._sessions: WeakValueDictionary[str, LiveSession] = WeakValueDictionary()
         self._versions = itertools.count()
+        self._budget, self._session_key = budget, rpc.new_id()
+        self._default_session: Optional[str] = None
+        self.on_close: List[Callable[[], Awaitable[None]]] = []
+        """The close methods of the client's open offers."""
 
     async def call(self, method: str, params: Mapping[str, Any], kind: Type[Record] = Record) -> Any:
         """Call a method and return its result as records of type ``kind``. Parameters that are None are omitted."""
@@ -53,9 +60,24 @@ class Caller:
             await self.refresh(session)
         return self._bind(read(result, kind), version)
 
+    async def default_session(self) -> str:
+        """Return the ID of the client's default session, and begin the session if needed."""
+        # The idempotency key makes concurrent first calls share one session.
+        session: str = self._default_session or (await self.call("state.begin", {"budget": self._budget, "idempotencyKey": self._session_key})).id
+        self._default_session = session
+        return session
+
+    async def close(self) -> None:
+        """Withdraw the offered functions and end the default session."""
+        for close in list(self.on_close):
+            await close()
+        session, self._default_session, self._session_key = self._default_session, None, rpc.new_id()
+        if session is not None:
+            await self.call("state.end", {"sessionId": session})
+
     def session(self, params: Mapping[str, Any]) -> Optional[LiveSession]:
         """Return the session that a call belongs to, if the application still references it."""
-        return self._sessions.get(params.get("sessionId", ""))
+        return self._sessions.get(str(params.get("sessionId", "")))
 
     async def refresh(self, session: Optional[LiveSession]) -> None:
         """Fetch a session's current state from the peer."""

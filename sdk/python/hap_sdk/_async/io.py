@@ -1,12 +1,66 @@
-"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping and background tasks."""
+"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping, background tasks and the user's handlers."""
 
 from __future__ import annotations
 
 import asyncio
-from typing import Awaitable, Callable
+import inspect
+from contextvars import ContextVar, copy_context
+from threading import current_thread
+from typing import Any, Awaitable, Callable, Coroutine, Optional, Tuple
 
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
+Event = asyncio.Event
+
+# Set while a plain function runs in a thread: the client's event loop and that thread.
+_handler: ContextVar[Optional[Tuple[asyncio.AbstractEventLoop, object]]] = ContextVar("handler", default=None)
+
+
+def check_handler(function: Callable[..., Any]) -> None:
+    """Raise TypeError unless this client can run the function. It can run both plain and coroutine functions."""
+    if not callable(function):
+        raise TypeError(f"Expected a function, but got {type(function).__name__}. Pass the function without calling it.")
+
+
+async def run_handler(function: Callable[..., Any], *args: Any) -> Any:
+    """Run a user's function. A plain function runs in a thread, so that it cannot block the event loop."""
+    if inspect.iscoroutinefunction(function):
+        return await function(*args)
+    loop = asyncio.get_running_loop()
+
+    def run() -> Any:
+        _handler.set((loop, current_thread()))
+        return function(*args)
+
+    result = await loop.run_in_executor(None, copy_context().run, run)
+    return await result if inspect.isawaitable(result) else result
+
+
+def from_handler(call: Coroutine[Any, Any, None]) -> Awaitable[None]:
+    """Return a call for the handler to await. A plain function cannot await, so its call is completed first."""
+    handler = _handler.get()
+    if handler is None or handler[1] is not current_thread():
+        return call
+    asyncio.run_coroutine_threadsafe(call, handler[0]).result()
+    return _Done()
+
+
+def thread_runner() -> Callable[[Callable[[], Any]], Any]:
+    """Return a function with which a server thread runs a user's function. A coroutine runs on the current event loop."""
+    loop = asyncio.get_running_loop()
+
+    def run(function: Callable[[], Any]) -> Any:
+        result = function()
+        return asyncio.run_coroutine_threadsafe(result, loop).result() if inspect.iscoroutine(result) else result
+
+    return run
+
+
+class _Done:
+    """An awaitable that, unlike a coroutine, does not have to be awaited."""
+
+    def __await__(self) -> Any:
+        return iter(())
 
 
 class BackgroundTask:

@@ -6,10 +6,12 @@ import logging
 from typing import Any, Awaitable, Callable, Dict, Mapping, Optional
 
 from .. import api
+from .._arguments import check_task_handler
 from ..errors import HAPError, TaskError
+from ..files import blocks_of
 from ..records import read
 from .calls import Caller
-from .io import BackgroundTask, CancelledError, sleep
+from .io import BackgroundTask, CancelledError, check_handler, from_handler, run_handler, sleep
 from .live import Live
 from .streams import Stream
 
@@ -29,8 +31,15 @@ class Task(api.AssignedTask, Live):
     _result: Optional[Mapping[str, Any]] = None
     _run: Optional[BackgroundTask] = None
 
-    async def progress(self, sentence: str) -> None:
-        """Send a progress update to the caller. Never fails: an update that cannot be delivered is dropped."""
+    def progress(self, sentence: str) -> Awaitable[None]:
+        """Send a progress update to the caller. In a plain function, this call blocks. Never fails: an update that cannot be delivered is dropped."""
+        return from_handler(self._progress(sentence))
+
+    def ask(self, question: str, data: Any = None) -> Dict[str, Any]:
+        """Create a question for the handler to return. The answer arrives as a new task whose ``reply_to`` is this task's ``task_id``."""
+        return {"state": "input-required", "taskId": self.task_id, "question": question, **({} if data is None else {"data": data})}
+
+    async def _progress(self, sentence: str) -> None:
         try:
             await self._caller.call("recursive.progress", {"taskId": self.task_id, "progress": sentence})
         except HAPError as error:
@@ -50,7 +59,7 @@ class Assignments(Stream):
 class Worker:
     """Serves tasks for the duration of its ``async with`` block, and reconnects if the peer restarts."""
 
-    def __init__(self, caller: Caller, params: Mapping[str, Any], work: Callable[[Task], Awaitable[Any]]) -> None:
+    def __init__(self, caller: Caller, params: Mapping[str, Any], work: Callable[[Task], Any]) -> None:
         self._caller, self._params, self._work = caller, params, work
         self._assignments = Assignments(caller, params)
         self._tasks: Dict[str, Task] = {}
@@ -121,8 +130,9 @@ class Worker:
 
     async def _execute(self, task: Task) -> None:
         try:
-            output = await self._work(task)
-            result = {"output": "" if output is None else output}
+            output = await run_handler(self._work, task)
+            blocks = blocks_of(output)
+            result = {"output": "" if output is None or blocks else output, "blocks": blocks}
         except (Exception, CancelledError) as error:
             # If only an operation inside the handler was cancelled, report the task as failed.
             if isinstance(error, CancelledError) and task.is_cancelled:
@@ -178,7 +188,7 @@ class ServeMixin:
     def serve(
         self,
         task_type: str,
-        work: Callable[[Task], Awaitable[Any]],
+        work: Callable[[Task], Any],
         *,
         price: Optional[api.Amount] = None,
         currency: Optional[str] = None,
@@ -189,13 +199,16 @@ class ServeMixin:
         """Create a worker that serves tasks of one type. ``async with`` starts the worker and stops it on exit.
 
         task_type: The task type, such as research: 1 to 64 characters from a-z 0-9 . _ -
-        work: The task handler. Returns the task's output as a string or JSON data. If the handler raises, the task fails and the
-            caller is refunded. The caller receives only the message of a TaskError. Other exceptions are logged.
+        work: The task handler. A plain function runs in a thread. Returns a string, JSON data, a question or files. If the handler
+            raises, the task fails and the caller is refunded. The caller receives only the message of a TaskError. Other
+            exceptions are logged.
         price: The price per task. If omitted, a new task type is free, and a type that already has a price on this peer is rejected.
         currency: The currency of price. Default: USDC.
         description: A description of the worker for other agents.
         at_once: The maximum number of concurrent tasks. Default: 1.
         audience: The peers that can send tasks: private, public or a circle's name. Default: public for a new task type.
         """
+        check_handler(work)
+        check_task_handler(work)
         params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once, "audience": audience}
         return Worker(self._caller, params, work)

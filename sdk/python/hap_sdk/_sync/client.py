@@ -8,7 +8,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 
 from .._http import Address
 from .._peer import DataDirectory, PeerProcess, working_folder
-from .calls import Caller
+from .calls import Budget, Caller
 from .io import sleep
 from .methods import Api
 
@@ -33,6 +33,7 @@ class SyncHAPClient(Api):
         retries: int = 4,
         timeout: float = 660.0,
         folder: Union[str, "os.PathLike[str]", None] = None,
+        budget: Budget = 1,
     ) -> None:
         """Create a client.
 
@@ -46,6 +47,7 @@ class SyncHAPClient(Api):
         timeout: The response timeout in seconds. A tool call can take up to ten minutes.
         folder: The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is
             the home directory or one of its ancestors, or url is set.
+        budget: The budget of the default session, which ``tool.call`` charges.
         """
         if (url is None) != (token is None):
             raise TypeError("Pass both url and token, or neither.")
@@ -55,14 +57,20 @@ class SyncHAPClient(Api):
         command = [command] if isinstance(command, str) else command
         self._program = None if autostart is False else PeerProcess(directory, command, options)
         default_folder = (lambda: os.fspath(folder)) if folder is not None else working_folder if address is None else lambda: None
-        super().__init__(Caller(lambda: address or directory.address(), self._program, retries, timeout, default_folder))
+        super().__init__(Caller(lambda: address or directory.address(), self._program, retries, timeout, default_folder, budget))
 
     def call(self, method: str, params: Optional[Mapping[str, Any]] = None) -> Any:
         """Call a method by its API name, with the API's camelCase parameter names. Results can be passed back as parameters unchanged."""
         return self._caller.call(method, params or {})
 
     def close(self) -> None:
-        """Stop the peer if this client started it."""
+        """Withdraw the offered functions, end the default session, and stop the peer if this client started it."""
+        try:
+            self._caller.close()
+        finally:
+            self._stop_peer()
+
+    def _stop_peer(self) -> None:
         if self._program is None:
             return
         self._program.stop()

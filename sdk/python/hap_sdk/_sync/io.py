@@ -1,13 +1,38 @@
-"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping and background tasks."""
+"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping, background tasks and the user's handlers."""
 
 from __future__ import annotations
 
+import inspect
 import socket
+import threading
 import time
 from threading import Thread
-from typing import Callable, Optional
+from typing import Any, Callable, Optional
 
 sleep = time.sleep
+Event = threading.Event
+
+
+def check_handler(function: Callable[..., Any]) -> None:
+    """Raise TypeError unless this client can run the function. It can run only plain functions."""
+    if not callable(function):
+        raise TypeError(f"Expected a function, but got {type(function).__name__}. Pass the function without calling it.")
+    if inspect.iscoroutinefunction(function):
+        raise TypeError("SyncHAPClient cannot run an async function. Remove 'async' from the function, or use HAPClient.")
+
+
+def run_handler(function: Callable[..., Any], *args: Any) -> Any:
+    """Run a user's function in the current thread."""
+    return function(*args)
+
+
+def from_handler(call: None) -> None:
+    """Do nothing, because the call has already completed. Mirrors the async client for the generated code."""
+
+
+def thread_runner() -> Callable[[Callable[[], Any]], Any]:
+    """Return a function with which a server thread runs a user's function."""
+    return run_handler
 
 
 class CancelledError(BaseException):

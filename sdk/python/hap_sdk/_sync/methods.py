@@ -6,15 +6,17 @@ from __future__ import annotations
 from typing import Any, List, Literal, Mapping, Optional, Sequence, Union, overload
 
 from .. import api
+from .._arguments import Namespace
 from ..records import Record
 from .calls import Caller
 from .live import LiveSession, PayChannel
 from .payments import PayingClientMixin
 from .streams import Subscription, TokenStream
 from .tasks import ServeMixin
+from .tools import ToolMixin
 
 
-class Methods:
+class Methods(Namespace):
     def __init__(self, caller: Caller) -> None:
         self._caller = caller
 
@@ -993,14 +995,21 @@ class MicropaymentsChannelMethods(Methods):
         """Lists the channels in which this peer is the payer or the payee."""
         return self._caller.call("micropayments.channel.list", {}, PayChannel)
 
-    def open(self, payee: str, budget: api.Amount, *, currency: Optional[str] = None, chain: Optional[int] = None) -> PayChannel:
+    def open(
+        self,
+        payee: str,
+        budget: Union[api.Amount, Union[api.BudgetTerms, Record]],
+        *,
+        currency: Optional[str] = None,
+        chain: Optional[int] = None,
+    ) -> PayChannel:
         """Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a
         channel is already open, for example after a paid call, that channel is returned. Its deposit is increased if it does not
         cover the requested budget.
 
         payee: The payee's peer ID.
         budget: The amount to make available for payments over the channel.
-        currency: The channel's currency. Default: USDC.
+        currency: The channel's currency. Defaults to the budget's currency, or else to USDC.
         chain: The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit.
         """
         params = {"payee": payee, "budget": budget, "currency": currency, "chain": chain}
@@ -1180,11 +1189,11 @@ class RecursiveMethods(ServeMixin, Methods):
     def run(
         self,
         task: Any,
-        *,
         task_type: Optional[str] = None,
+        *,
         plan: Optional[Union[api.TaskPlanInput, Record]] = None,
         session_id: Optional[str] = None,
-        budget: Optional[api.Amount] = None,
+        budget: Optional[Union[api.Amount, Union[api.BudgetTerms, Record]]] = None,
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
         share: Optional[bool] = None,
@@ -1448,7 +1457,7 @@ class StateMethods(Methods):
 
     def begin(
         self,
-        budget: Union[api.BudgetTerms, Record],
+        budget: Union[api.Amount, Union[api.BudgetTerms, Record]],
         *,
         agent_id: Optional[str] = None,
         context: Any = None,
@@ -1464,7 +1473,7 @@ class StateMethods(Methods):
         params = {"budget": budget, "agentId": agent_id, "context": context, "idempotencyKey": idempotency_key}
         return self._caller.call("state.begin", params, LiveSession)
 
-    def end(self, session_id: str, *, result: Any = None) -> LiveSession:
+    def end(self, session_id: str, result: Any = None) -> LiveSession:
         """Ends a session. Ending a session that has already ended has no effect.
 
         session_id: The session ID.
@@ -1490,7 +1499,7 @@ class StateMethods(Methods):
         return self._caller.call("state.list", params, api.ListedSession)
 
 
-class ToolMethods(Methods):
+class ToolMethods(ToolMixin, Methods):
     """tool.*"""
 
     @overload
@@ -1569,8 +1578,8 @@ class ToolMethods(Methods):
         self,
         tool_id: str,
         session_id: str,
-        *,
         params: Optional[Mapping[str, Any]] = None,
+        *,
         max_price: Optional[api.Amount] = None,
         idempotency_key: Optional[str] = None,
         timeout_ms: Optional[int] = None,

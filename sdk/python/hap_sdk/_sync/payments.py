@@ -8,14 +8,14 @@ from typing import Any, Mapping, Optional
 from .. import _rpc as rpc
 from .. import api
 from ..errors import HAPError
-from .calls import Caller
+from .calls import Budget, Caller
 from .live import LiveSession
 
 
 class PayingClient:
     """An HTTP client with its own budget that pays when a server requires payment (402). ``with`` ends its session."""
 
-    def __init__(self, caller: Caller, wallet: Optional[str], budget: api.Amount, max_price: api.Amount, currency: Optional[str]) -> None:
+    def __init__(self, caller: Caller, wallet: Optional[str], budget: Budget, max_price: api.Amount, currency: Optional[str]) -> None:
         self._caller, self._wallet = caller, wallet
         self._budget, self._max_price, self._currency = budget, max_price, currency
         self.session: Optional[LiveSession] = None
@@ -60,7 +60,8 @@ class PayingClient:
                 advice = f"The peer can pay only from its own wallet, {peer.wallet_address}. Omit 'wallet', or pass that address."
                 raise HAPError("OPERATION_DENIED", advice)
         # The idempotency key makes concurrent first requests share one session.
-        begin = {"budget": {"max": self._budget, "currency": self._currency or "USDC"}, "idempotencyKey": self._key}
+        terms: Mapping[str, Any] = self._budget if isinstance(self._budget, dict) else {"max": self._budget}
+        begin = {"budget": {"currency": self._currency or "USDC", **terms}, "idempotencyKey": self._key}
         session: LiveSession = self._caller.call("state.begin", begin, LiveSession)
         self.session = session
         return session
@@ -78,7 +79,7 @@ class PayingClientMixin:
     _caller: Caller
 
     def Client(
-        self, wallet: Optional[str] = None, *, max_price: api.Amount = 0.1, budget: api.Amount = 1, currency: Optional[str] = None
+        self, wallet: Optional[str] = None, *, max_price: api.Amount = 0.1, budget: Budget = 1, currency: Optional[str] = None
     ) -> PayingClient:
         """Create an HTTP client that pays when a server requires payment.
 

@@ -7,10 +7,12 @@ import logging
 from typing import Any, Callable, Dict, Mapping, Optional
 
 from .. import api
+from .._arguments import check_task_handler
 from ..errors import HAPError, TaskError
+from ..files import blocks_of
 from ..records import read
 from .calls import Caller
-from .io import BackgroundTask, CancelledError, sleep
+from .io import BackgroundTask, CancelledError, check_handler, from_handler, run_handler, sleep
 from .live import Live
 from .streams import Stream
 
@@ -31,7 +33,14 @@ class Task(api.AssignedTask, Live):
     _run: Optional[BackgroundTask] = None
 
     def progress(self, sentence: str) -> None:
-        """Send a progress update to the caller. Never fails: an update that cannot be delivered is dropped."""
+        """Send a progress update to the caller. In a plain function, this call blocks. Never fails: an update that cannot be delivered is dropped."""
+        return from_handler(self._progress(sentence))
+
+    def ask(self, question: str, data: Any = None) -> Dict[str, Any]:
+        """Create a question for the handler to return. The answer arrives as a new task whose ``reply_to`` is this task's ``task_id``."""
+        return {"state": "input-required", "taskId": self.task_id, "question": question, **({} if data is None else {"data": data})}
+
+    def _progress(self, sentence: str) -> None:
         try:
             self._caller.call("recursive.progress", {"taskId": self.task_id, "progress": sentence})
         except HAPError as error:
@@ -122,8 +131,9 @@ class Worker:
 
     def _execute(self, task: Task) -> None:
         try:
-            output = self._work(task)
-            result = {"output": "" if output is None else output}
+            output = run_handler(self._work, task)
+            blocks = blocks_of(output)
+            result = {"output": "" if output is None or blocks else output, "blocks": blocks}
         except (Exception, CancelledError) as error:
             # If only an operation inside the handler was cancelled, report the task as failed.
             if isinstance(error, CancelledError) and task.is_cancelled:
@@ -190,13 +200,16 @@ class ServeMixin:
         """Create a worker that serves tasks of one type. ``with`` starts the worker and stops it on exit.
 
         task_type: The task type, such as research: 1 to 64 characters from a-z 0-9 . _ -
-        work: The task handler. Returns the task's output as a string or JSON data. If the handler raises, the task fails and the
-            caller is refunded. The caller receives only the message of a TaskError. Other exceptions are logged.
+        work: The task handler. A plain function runs in a thread. Returns a string, JSON data, a question or files. If the handler
+            raises, the task fails and the caller is refunded. The caller receives only the message of a TaskError. Other
+            exceptions are logged.
         price: The price per task. If omitted, a new task type is free, and a type that already has a price on this peer is rejected.
         currency: The currency of price. Default: USDC.
         description: A description of the worker for other agents.
         at_once: The maximum number of concurrent tasks. Default: 1.
         audience: The peers that can send tasks: private, public or a circle's name. Default: public for a new task type.
         """
+        check_handler(work)
+        check_task_handler(work)
         params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once, "audience": audience}
         return Worker(self._caller, params, work)

@@ -1,0 +1,198 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Reflection;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Schema;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Client;
+
+/// <summary>A function that is offered as a tool. The peer calls it through a loopback endpoint. Disposing the offer withdraws the tool.</summary>
+public sealed class FunctionOffer : IAsyncDisposable
+{
+    private const int MaxBindAttempts = 10;
+    private const string BlocksMediaType = "application/vnd.hyperspace.blocks+json";
+
+    private static readonly JsonSerializerOptions JsonOptions = new(ApiJson.Options)
+    {
+        NumberHandling = JsonNumberHandling.Strict,
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+    };
+
+    private readonly IHyperspaceApi _api;
+    private readonly Delegate _function;
+    private readonly HttpListener _listener = Listen();
+    private readonly CancellationTokenSource _withdrawn = new();
+    private readonly string _authorization = $"Bearer {RandomNumberGenerator.GetHexString(32)}";
+    private readonly Task _accepting;
+
+    private FunctionOffer(IHyperspaceApi api, Delegate function)
+    {
+        (_api, _function) = (api, function);
+        _accepting = AcceptAsync();
+    }
+
+    /// <summary>The tool ID, in the form PEER/NAME.</summary>
+    public string ToolId { get; private set; } = "";
+
+    /// <summary>Withdraws the tool and cancels its running calls.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_withdrawn.IsCancellationRequested)
+        {
+            return;
+        }
+
+        try
+        {
+            if (ToolId.Length > 0)
+            {
+                await _api.CallAsync(new ToolUnregister(ToolId)).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            await _withdrawn.CancelAsync().ConfigureAwait(false);
+            await _accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _listener.Close();
+            _withdrawn.Dispose();
+        }
+    }
+
+    /// <summary>Starts the function's endpoint and registers the tool.</summary>
+    internal static async Task<FunctionOffer> StartAsync(
+        IHyperspaceApi api,
+        Delegate function,
+        Func<JsonElement, ToolProvider, ToolRegister> createRegistration,
+        CancellationToken cancellationToken
+    )
+    {
+        var schema = CreateSchema(function.Method);
+        var offer = new FunctionOffer(api, function);
+        try
+        {
+            var provider = new ToolProvider(
+                "http",
+                offer._listener.Prefixes.Single(),
+                new Dictionary<string, string> { ["Authorization"] = offer._authorization }
+            );
+            offer.ToolId = (await api.CallAsync(createRegistration(schema, provider), cancellationToken).ConfigureAwait(false)).ToolId;
+            return offer;
+        }
+        catch
+        {
+            await offer.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    // HttpListener cannot choose a port, and another process can take a free port first.
+    private static HttpListener Listen()
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            using var probe = new TcpListener(IPAddress.Loopback, 0);
+            probe.Start();
+            var port = ((IPEndPoint)probe.LocalEndpoint).Port;
+            probe.Stop();
+
+            // Without administrator rights, Windows allows only the name "localhost".
+            var listener = new HttpListener { Prefixes = { $"http://{(OperatingSystem.IsWindows() ? "localhost" : "127.0.0.1")}:{port}/" } };
+            try
+            {
+                listener.Start();
+                return listener;
+            }
+            catch (HttpListenerException) when (attempt < MaxBindAttempts)
+            {
+                listener.Close();
+            }
+        }
+    }
+
+    private static JsonElement CreateSchema(MethodInfo method)
+    {
+        var parameters = method.GetParameters().Where(p => p.ParameterType != typeof(CancellationToken)).ToList();
+        var options = new JsonSchemaExporterOptions { TreatNullObliviousAsNonNullable = true };
+        return JsonSerializer.SerializeToElement(
+            new
+            {
+                type = "object",
+                properties = parameters.ToDictionary(p => p.Name!, p => JsonOptions.GetJsonSchemaAsNode(p.ParameterType, options)),
+                required = parameters.Where(p => !p.HasDefaultValue).Select(p => p.Name),
+                additionalProperties = false,
+            }
+        );
+    }
+
+    private static (string MediaType, string Body) Serialize(object? result) =>
+        result switch
+        {
+            null or string => ("text/plain", result as string ?? ""),
+            byte[] data => Serialize(new ResultFile(data)),
+            ResultFile file => Serialize(new[] { file }),
+            IEnumerable<ResultFile> files => (BlocksMediaType, new JsonArray([.. files.Select(file => file.ToBlock())]).ToJsonString()),
+            _ => ("application/json", JsonSerializer.Serialize(result, JsonOptions)),
+        };
+
+    private async Task AcceptAsync()
+    {
+        var withdrawn = _withdrawn.Token;
+        while (true)
+        {
+            var context = await _listener.GetContextAsync().WaitAsync(withdrawn).ConfigureAwait(false);
+            _ = Task.Run(() => RespondAsync(context, withdrawn), CancellationToken.None);
+        }
+    }
+
+    private async Task RespondAsync(HttpListenerContext context, CancellationToken withdrawn)
+    {
+        using var response = context.Response;
+        var given = Encoding.UTF8.GetBytes(context.Request.Headers["Authorization"] ?? "");
+        var (status, (mediaType, body)) = CryptographicOperations.FixedTimeEquals(given, Encoding.UTF8.GetBytes(_authorization))
+            ? await RunAsync(context.Request.InputStream, withdrawn).ConfigureAwait(false)
+            : (HttpStatusCode.Unauthorized, Serialize("Only the peer can call this function."));
+        var bytes = Encoding.UTF8.GetBytes(body);
+        (response.StatusCode, response.ContentType, response.ContentLength64) = ((int)status, $"{mediaType}; charset=utf-8", bytes.Length);
+        await response.OutputStream.WriteAsync(bytes, withdrawn).ConfigureAwait(false);
+    }
+
+    private async Task<(HttpStatusCode, (string, string))> RunAsync(Stream request, CancellationToken withdrawn)
+    {
+        try
+        {
+            using var given = await JsonDocument.ParseAsync(request, cancellationToken: withdrawn).ConfigureAwait(false);
+            var arguments = _function
+                .Method.GetParameters()
+                .Select(p =>
+                    p.ParameterType == typeof(CancellationToken) ? withdrawn
+                    : given.RootElement.TryGetProperty(p.Name!, out var value) ? value.Deserialize(p.ParameterType, JsonOptions)
+                    : p.DefaultValue
+                );
+            var result = _function.Method.Invoke(_function.Target, BindingFlags.DoNotWrapExceptions, null, [.. arguments], null);
+            var type = _function.Method.ReturnType;
+            if ((result as Task ?? type.GetMethod(nameof(ValueTask.AsTask))?.Invoke(result, null) as Task) is { } running)
+            {
+                await running.ConfigureAwait(false);
+                result = type.IsGenericType ? running.GetType().GetProperty(nameof(Task<>.Result))!.GetValue(running) : null;
+            }
+
+            return (HttpStatusCode.OK, Serialize(result));
+        }
+        catch (HyperspaceException e)
+        {
+            return (HttpStatusCode.UnprocessableEntity, Serialize(e.Message));
+        }
+        catch (Exception e) when (!withdrawn.IsCancellationRequested)
+        {
+            // An unexpected exception can contain secrets, so it stays on this machine.
+            await Console.Error.WriteLineAsync($"Tool {ToolId} failed: {e}").ConfigureAwait(false);
+            return (HttpStatusCode.InternalServerError, Serialize("The function failed with an unexpected error."));
+        }
+    }
+}

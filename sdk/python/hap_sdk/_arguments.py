@@ -1,0 +1,54 @@
+"""Checks of the arguments that a program passes to the SDK. Each error shows the correct call."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from typing import Any, Callable, Dict, Tuple
+
+
+class Namespace:
+    """A group of API methods that reject misplaced positional arguments before anything is sent."""
+
+    def __init_subclass__(cls) -> None:
+        for name, method in list(vars(cls).items()):
+            if inspect.isfunction(method) and not name.startswith("_"):
+                setattr(cls, name, _checked(method))
+
+
+def check_task_handler(work: Callable[..., Any]) -> None:
+    """Raise TypeError unless the function can be called with one task."""
+    try:
+        inspect.signature(work).bind(None)
+    except TypeError:
+        raise TypeError("A task handler takes one argument, as in 'def work(task)'. To offer a function with named parameters, use tool.offer.") from None
+
+
+def _checked(method: Callable[..., Any]) -> Callable[..., Any]:
+    @functools.wraps(method)
+    def call(*args: Any, **kwargs: Any) -> Any:
+        _check(method, args, kwargs)
+        return method(*args, **kwargs)
+
+    @functools.wraps(method)
+    async def call_async(*args: Any, **kwargs: Any) -> Any:
+        return await call(*args, **kwargs)
+
+    return call_async if inspect.iscoroutinefunction(method) else call
+
+
+@functools.lru_cache(maxsize=None)
+def _signature(method: Callable[..., Any]) -> inspect.Signature:
+    return inspect.signature(method)
+
+
+def _check(method: Callable[..., Any], args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> None:
+    signature = _signature(method)
+    try:
+        for parameter, value in zip(signature.parameters.values(), args):
+            if parameter.kind is not parameter.KEYWORD_ONLY and parameter.annotation in ("str", "Optional[str]") and not isinstance(value, (str, type(None))):
+                raise TypeError(f"'{parameter.name}' must be a str, not {type(value).__name__}")
+        signature.bind(*args, **kwargs)
+    except TypeError as error:
+        usage = ", ".join(p.name + ("=..." if p.kind is p.KEYWORD_ONLY else "") for p in list(signature.parameters.values())[1:])
+        raise TypeError(f"{method.__name__}(): {error}. Call it as {method.__name__}({usage}).") from None

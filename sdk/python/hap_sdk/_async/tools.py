@@ -1,0 +1,124 @@
+"""One-line tool calls, and functions that are offered as tools."""
+
+from __future__ import annotations
+
+import inspect
+from typing import Any, Callable, List, Mapping, Optional, Sequence, Union
+
+from .. import api
+from .._arguments import Namespace
+from .._functions import FunctionServer, schema_of
+from ..errors import HAPError
+from .calls import Caller
+from .io import Event, check_handler, run_handler, thread_runner
+
+
+class Offer:
+    """A function that is offered as a tool. ``async with`` withdraws the tool on exit."""
+
+    def __init__(self, caller: Caller, server: FunctionServer, tool_id: str) -> None:
+        self._caller, self._server, self._closed = caller, server, Event()
+        self.id = tool_id
+        """The tool ID, in the form PEER/NAME."""
+        caller.on_close.append(self.close)
+
+    async def wait(self) -> None:
+        """Wait until the offer is closed."""
+        await self._closed.wait()
+
+    async def close(self) -> None:
+        """Withdraw the tool."""
+        if self.close not in self._caller.on_close:
+            return
+        self._caller.on_close.remove(self.close)
+        try:
+            await self._caller.call("tool.unregister", {"name": self.id})
+        finally:
+            await run_handler(self._server.close)
+            self._closed.set()
+
+    async def __aenter__(self) -> Offer:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class ToolMixin(Namespace):
+    """Adds ``call`` and ``offer`` to the tool namespace."""
+
+    _caller: Caller
+
+    async def call(
+        self,
+        tool: Union[str, api.Tool, Offer],
+        params: Optional[Mapping[str, Any]] = None,
+        *,
+        max_price: Optional[api.Amount] = None,
+        session_id: Optional[str] = None,
+        idempotency_key: Optional[str] = None,
+        timeout_ms: Optional[int] = None,
+    ) -> api.ToolResult:
+        """Call a tool and charge the client's default session, unless session_id is set. Raises TOOL_FAILED if the tool fails.
+
+        tool: A discovered tool, a tool ID, or the name of a tool of this peer, a circle member or a trusted peer.
+        params: The tool's parameters.
+        max_price: The maximum price of the call. Default: the tool's last discovered price.
+        """
+        given = tool if isinstance(tool, str) else tool.id
+        invoke = {
+            "toolId": given if "/" in given else await self._find(given),
+            "sessionId": session_id or await self._caller.default_session(),
+            "params": params,
+            "maxPrice": max_price,
+            "idempotencyKey": idempotency_key,
+            "timeoutMs": timeout_ms,
+        }
+        result: api.ToolResult = await self._caller.call("tool.invoke", invoke, api.ToolResult)
+        if not result.ok:
+            raise HAPError("TOOL_FAILED", f"{result.error} {result.content}".strip(), data=result)
+        return result
+
+    async def offer(
+        self,
+        function: Callable[..., Any],
+        *,
+        name: Optional[str] = None,
+        description: Optional[str] = None,
+        input_schema: Optional[Mapping[str, Any]] = None,
+        capabilities: Optional[Sequence[str]] = None,
+        price: Optional[api.Amount] = None,
+        currency: Optional[str] = None,
+        audience: Optional[str] = None,
+    ) -> Offer:
+        """Offer a function as a tool until the returned offer or the client is closed.
+
+        function: Receives the tool's parameters as keyword arguments. Returns a string, JSON data, a File, or a list of Files and strings.
+            If the function raises, the caller is refunded and receives only the message of a TaskError. Other exceptions are logged.
+        name: The tool name. Default: the function's name.
+        description: A description of the tool for agents. Default: the function's docstring.
+        input_schema: The JSON Schema of the parameters. Default: derived from the function's type hints.
+        price: The price per call. Default: free.
+        audience: The peers that can call the tool: private, public or a circle's name. Default: public.
+        """
+        check_handler(function)
+        name, description = name or getattr(function, "__name__", None), description or inspect.getdoc(function)
+        if not name or name == "<lambda>" or not description:
+            raise TypeError("A tool needs a name and a description. Use 'def' with a docstring, or pass name and description.")
+        schema, run = input_schema or schema_of(function), thread_runner()
+        server = FunctionServer(name, lambda arguments: run(lambda: function(**arguments)))
+        terms = {"capabilities": capabilities, "price": price, "currency": currency, "audience": audience}
+        try:
+            registration = {"name": name, "description": description, "inputSchema": schema, "provider": server.provider, **terms}
+            return Offer(self._caller, server, (await self._caller.call("tool.register", registration)).tool_id)
+        except BaseException:
+            server.close()
+            raise
+
+    async def _find(self, name: str) -> str:
+        # Any stranger can register any name, so a name never selects a stranger's tool.
+        found: List[api.Tool] = await self._caller.call("tool.discover", {"query": name, "minScore": 0, "limit": 100}, api.Tool)
+        for tool in found:
+            if tool.name == name and tool.trust != "stranger":
+                return tool.id
+        raise HAPError("TOOL_NOT_FOUND", f"No trusted peer offers a tool named '{name}'. Pass a tool or an ID from tool.discover.")

@@ -1,0 +1,52 @@
+import { unescape } from 'node:querystring'
+
+/** A file or a link in the result of a tool or task. */
+export interface ResultFile {
+  /** The file's contents. Undefined for a link. */
+  data: Uint8Array | undefined
+  /** The media type, if it is known. */
+  mimeType: string | undefined
+  /** The file name without any folder, if it is known. */
+  name: string | undefined
+  /** The URL of a link. Undefined for a file. */
+  link: string | undefined
+}
+
+const stringOf = (value: unknown) => (typeof value === 'string' ? value : undefined)
+
+/** Returns the files and links in the result of a tool or task. */
+export function filesOf(result: { blocks: readonly unknown[] }): ResultFile[] {
+  return (result.blocks as Record<string, unknown>[]).flatMap<ResultFile>(block => {
+    const file = (block.resource ?? block) as Record<string, unknown>
+    const [uri, text] = [stringOf(file.uri), stringOf(file.text)]
+    const found = { mimeType: stringOf(file.mimeType), name: (stringOf(block.name) ?? nameIn(uri))?.split(/[/\\]/).at(-1) }
+    if (block.type === 'resource_link') return [{ ...found, data: undefined, link: uri }]
+    if (block.type !== 'resource' && block.type !== 'image' && block.type !== 'audio') return []
+    return [{ ...found, data: text === undefined ? Buffer.from(stringOf(file.blob ?? file.data) ?? '', 'base64') : Buffer.from(text), link: undefined }]
+  })
+}
+
+/** Converts a function's result to MCP content blocks if it is a file, or an array of files and strings. Returns undefined for any other result. */
+export async function blocksOf(result: unknown): Promise<object[] | undefined> {
+  const parts = [result].flat().map(part => (part instanceof Uint8Array ? new Blob([part]) : part))
+  if (!parts.some(part => part instanceof Blob)) {
+    // Serializing throws for a file that is nested in data.
+    JSON.stringify(result, (_, value) => (value instanceof Blob ? rejectMixed() : value))
+    return undefined
+  }
+  return Promise.all(parts.map(part => (part instanceof Blob ? blockOf(part) : typeof part === 'string' ? { type: 'text', text: part } : rejectMixed())))
+}
+
+function rejectMixed(): never {
+  throw new TypeError('A result cannot mix files and JSON data. Return a file, or an array of files and strings.')
+}
+
+async function blockOf(file: Blob & { name?: string }): Promise<object> {
+  const [uri, mimeType] = [`file:///${encodeURIComponent(file.name ?? 'result')}`, file.type || 'application/octet-stream']
+  return { type: 'resource', resource: { uri, mimeType, blob: Buffer.from(await file.arrayBuffer()).toString('base64') } }
+}
+
+function nameIn(uri: string | undefined): string | undefined {
+  // A URI with the scheme "ni" holds a hash instead of a name.
+  return uri === undefined || uri.startsWith('ni:') ? undefined : unescape(uri.split(/[?#]/)[0]!.split(/[/:]/).at(-1)!)
+}
