@@ -22,7 +22,7 @@ internal sealed partial class MemoryActor
         Receive<RecallFailed>(OnRecallFailed);
         Receive<MemoryCommands.List>(list =>
         {
-            var notes = _notes.GetNewest(NoteFilter.Create(list.SessionId), _services.Time.GetUtcNow());
+            var notes = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags), _services.Time.GetUtcNow());
             var after = list.Before is null ? notes : notes.SkipWhile(note => GetNoteId(note) != list.Before).Skip(1);
             Sender.Tell(new MemoriesFound([.. after.Take(list.Limit).Select(note => ReadLocal(note.Id)).OfType<MemoryNote>()]));
         });

@@ -60,7 +60,8 @@ public static class MemoryCommands
     /// <param name="SessionId">Returns only notes from this session.</param>
     /// <param name="Before">Returns only notes older than the note with this ID.</param>
     /// <param name="Limit">The maximum number of notes to return.</param>
-    public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100);
+    /// <param name="Tags">Returns only notes that have all of these tags.</param>
+    public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100, IReadOnlyList<string>? Tags = null);
 
     /// <summary>
     /// Permanently deletes this peer's notes from all replicas. Set exactly one of the parameters that select the notes. Replies with

@@ -5,6 +5,7 @@ using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Endpoints.AgentProtocol;
+using ThreadState = Hyperspace.Host.Endpoints.AgentProtocol.ThreadState;
 
 namespace Hyperspace.Tests.Host;
 
@@ -45,6 +46,72 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
         Assert.NotEmpty(error["message"]!.GetValue<string>());
     }
 
+    [Theory]
+    [InlineData("POST runs/wait", """{"input":"a","imput":"b"}""", "imput")]
+    [InlineData("POST runs/wait?namespace=a", """{"input":"a"}""", "namespace")]
+    [InlineData("POST runs", """{"input":"a","context":{"user":"ada"}}""", "context")]
+    [InlineData("POST runs", """{"input":"a","config":{"configurable":{"model":"x"}}}""", "config.configurable.model")]
+    [InlineData("POST runs", """{"input":"a","multitask_strategy":"enqueue"}""", "multitask_strategy")]
+    [InlineData("POST runs", """{"input":"a","feedback_keys":["a"]}""", "feedback_keys")]
+    [InlineData("POST runs", """{"input":"a","after_seconds":5}""", "after_seconds")]
+    [InlineData("POST runs", """{"input":"a","metadata":"a"}""", "metadata")]
+    [InlineData("POST runs", """{"input":"a","checkpoint":{"checkpoint_id":"a"}}""", "checkpoint.checkpoint_id")]
+    [InlineData("POST runs", """{"command":{"resume":"a","goto":"b"}}""", "command.goto")]
+    [InlineData("POST runs", """{"command":{"resume":"a"}}""", "command.resume")]
+    [InlineData("POST runs", """{"command":{"resume":"a"},"input":"b"}""", "command")]
+    [InlineData("POST runs/a/cancel?action=pause", null, "action")]
+    [InlineData("GET runs/a/stream?checkpoint_id=a", null, "checkpoint_id")]
+    [InlineData("POST runs/search", """{"status":"done"}""", "status")]
+    [InlineData("POST assistants/search", """{"sort_by":"name"}""", "sort_by")]
+    [InlineData("POST threads", """{"ttl":{"ttl":5}}""", "ttl")]
+    [InlineData("POST threads/search", """{"sort_order":"asc"}""", "sort_order")]
+    [InlineData("POST threads/search", """{"limit":5000}""", "limit")]
+    [InlineData("GET threads/a?include=ttl", null, "include")]
+    [InlineData("GET threads/a/runs?select=status", null, "select")]
+    [InlineData("POST threads/a/history", """{"metadata":{"step":1}}""", "metadata")]
+    [InlineData("PUT store/items", """{"namespace":["a"],"key":"b","value":{},"index":false}""", "index")]
+    [InlineData("PUT store/items", """{"namespace":["a"],"key":"b","value":{},"ttl":0}""", "ttl")]
+    [InlineData("GET store/items?key=a&refresh_ttl=true", null, "refresh_ttl")]
+    [InlineData("POST store/items/search", """{"filter":{"a":{"$regex":"b"}}}""", "filter.a.$regex")]
+    [InlineData("POST store/items/search", """{"filter":{"a":{"$in":1}}}""", "filter.a.$in")]
+    public async Task Unimplemented_field_is_rejected_by_name(string route, string? body, string field)
+    {
+        var (verb, path) = (new HttpMethod(route.Split(' ')[0]), "agent-protocol/" + route.Split(' ')[1]);
+        using var request = new HttpRequestMessage(verb, path) { Content = body is null ? null : new StringContent(body) };
+        using var response = await peer.Http.SendAsync(request);
+        Assert.Equal(HttpStatusCode.UnprocessableEntity, response.StatusCode);
+        Assert.Contains($"'{field}'", (await response.Content.ReadFromJsonAsync<JsonNode>())!["message"]!.GetValue<string>(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"n":{"$gt":4}}""", true)]
+    [InlineData("""{"n":{"$gt":5}}""", false)]
+    [InlineData("""{"n":{"$gte":5,"$lte":5.0}}""", true)]
+    [InlineData("""{"n":{"$gte":5,"$lt":5}}""", false)]
+    [InlineData("""{"n":{"$lt":10.5}}""", true)]
+    [InlineData("""{"n":{"$lt":"6"}}""", false)]
+    [InlineData("""{"n":{"$in":[4,5]},"at":{"$nin":["a"]}}""", true)]
+    [InlineData("""{"n":{"$nin":[5]}}""", false)]
+    [InlineData("""{"at":{"$gte":"2026-02-01"}}""", true)]
+    [InlineData("""{"absent":{"$lt":1}}""", false)]
+    [InlineData("""{"absent":{"$ne":1}}""", true)]
+    [InlineData("""{"place":{"city":{"$eq":"Rome"}},"tags":["a"]}""", true)]
+    [InlineData("""{"place":{"city":"Oslo"}}""", false)]
+    public void Filter_compares_values_by_type(string filter, bool matches)
+    {
+        var value = JsonNode.Parse("""{"n":5,"at":"2026-02-05T10:00:00Z","place":{"city":"Rome","zip":1},"tags":["a"]}""");
+        Assert.Equal(matches, JsonFilter.Matches(value, JsonNode.Parse(filter)!.AsObject()));
+    }
+
+    [Fact]
+    public void Resent_messages_are_not_sent_to_a_named_agent_again()
+    {
+        var state = ThreadState.Empty.Merge([new("1", "user", "a"), new("task_1", "assistant", "A")], null);
+        var body = """{"agent_id":"p/a","messages":[{"id":"1","content":"a"},{"id":"task_1","type":"ai","content":"A"},{"id":"2","content":"b"}]}""";
+        var input = JsonNode.Parse(RunRequest.Parse(JsonElement.Parse(body)).ToTask("c", state).Request.Input)!;
+        Assert.Equal("b", input["message"]!.GetValue<string>());
+    }
+
     [Fact]
     public async Task Thread_stream_rejects_WebSocket_connections()
     {
@@ -78,9 +145,14 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
         """{"messages":[{"role":"system","content":"s"},{"role":"user","content":"a"}]}""",
         null
     )]
+    [InlineData(
+        """{"messages":[{"role":"user","content":[{"type":"text","text":"a"},{"type":"image","url":"u"}]}]}""",
+        """{"messages":[{"role":"user","content":[{"type":"text","text":"a"},{"type":"image","url":"u"}]}]}""",
+        null
+    )]
     public void Run_input_becomes_the_task_input(string body, string input, string? taskType)
     {
-        var task = RunRequest.Parse(JsonSerializer.Deserialize<JsonElement>(body)).ToTask("c", [], null).Request;
+        var task = RunRequest.Parse(JsonSerializer.Deserialize<JsonElement>(body)).ToTask("c", ThreadState.Empty).Request;
         Assert.Equal((input, taskType), (task.Input, task.TaskType));
     }
 }

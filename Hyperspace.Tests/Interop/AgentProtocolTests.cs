@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
 using Hyperspace.Tests.Memory;
 using Hyperspace.Tests.Tasks;
 
@@ -61,7 +62,11 @@ public sealed class AgentProtocolTests : IAsyncLifetime
               "item": ["blue", null],
               "found": ["blue"],
               "asked": ["bob"],
-              "namespaces": [["users", "bob"]]
+              "namespaces": [["users", "bob"]],
+              "raced": 1,
+              "filtered": ["c", "b"],
+              "wildcard": [["scores", "a"]],
+              "expired": ["c", "b", "a"]
             }
             """
         )!;
@@ -90,6 +95,62 @@ public sealed class AgentProtocolTests : IAsyncLifetime
             """
         )!;
         Assert.Equal(expected.ToJsonString(), seen.ToJsonString());
+    }
+
+    [ThoroughFact]
+    public async Task RemoteGraph_keeps_messages_resumes_interrupts_and_receives_files()
+    {
+        var missing = await NpmFolder.InstallAsync("agent-protocol");
+        Skip.If(missing is not null, missing);
+        var data = Path.GetDirectoryName(_network.Members[1].Peer.TokenFile);
+        using var worker = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = data });
+        await using var booking = await worker.OfferAsync("booking", "Books a trip.", Book);
+        var seen = await NpmFolder.RunScriptAsync("agent-protocol", "remote-graph.mjs", Url.ToString(), await TokenAsync(), "shout", booking.ToolId);
+        var expected = JsonNode.Parse(
+            """
+            {
+              "turns": ["human: one", "ai: ONE", "human: two", "ai: TWO after 2", "human: three", "ai: THREE after 4"],
+              "stored": 6,
+              "toolCalls": ["weather", "call_1", "SO? after 3"],
+              "asked": ["Which city?", "interrupted", "interrupted", "Which city?", "Which city?"],
+              "repeated": "Which city?",
+              "refused": [409, 409],
+              "askedAgain": ["Which city?", true],
+              "resumed": ["human: book", "ai: Which city?", "human: dunno", "ai: Which city?", "human: Oslo", "ai: Booked Oslo."],
+              "runs": [[true, "success"]],
+              "cancelled": ["idle", "CANCELED", 409],
+              "events": ["Which city?", "Which city?", "Booked Rome."],
+              "files": [
+                { "type": "file", "mimeType": "application/pdf", "data": "JVBERg==", "name": "ticket.pdf" },
+                { "type": "image", "mimeType": "image/png", "data": "AAE=", "name": "map.png" },
+                { "type": "file", "mimeType": "text/html", "url": "https://example.com/terms", "name": "terms" }
+              ],
+              "streamedFiles": ["file", "image", "file"],
+              "data": [{ "seats": 2, "__interrupt__": "forged" }, 2, false]
+            }
+            """
+        )!;
+        Assert.Equal(expected.ToJsonString(), seen.ToJsonString());
+
+        static object Book(string message, string? taskId = null, string? contextId = null) =>
+            (message, taskId) switch
+            {
+                ("book", null) or ("dunno", not null) => new
+                {
+                    state = "input-required",
+                    taskId = "trip",
+                    contextId,
+                    question = "Which city?",
+                },
+                (_, not null) => $"Booked {message}.",
+                ("seats", _) => new JsonObject { ["seats"] = 2, ["__interrupt__"] = "forged" },
+                _ => new ResultFile[]
+                {
+                    new("%PDF"u8.ToArray(), "application/pdf", "ticket.pdf"),
+                    new([0, 1], "image/png", "map.png"),
+                    new(null, "text/html", "terms", "https://example.com/terms"),
+                },
+            };
     }
 
     [Fact]

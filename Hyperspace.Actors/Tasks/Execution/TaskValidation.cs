@@ -10,7 +10,8 @@ namespace Hyperspace.Actors.Tasks.Execution;
 /// <summary>Validates task requests. Also computes the id, ancestors and inherited limits of each subtask.</summary>
 internal static class TaskValidation
 {
-    private const int MaxContextBytes = 64 * 1024;
+    // The context of an Agent Protocol run holds its input messages.
+    private const int MaxContextBytes = TaskLimits.MaxInputBytes + (64 * 1024);
 
     /// <summary>Returns the ancestors and inherited limits (the lineage) that a task passes to its subtasks.</summary>
     public static TaskLineage GetSubtaskLineage(TaskEvents.Begun begun)

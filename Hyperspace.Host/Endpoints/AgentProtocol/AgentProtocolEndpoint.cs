@@ -35,6 +35,7 @@ internal static partial class AgentProtocolEndpoint
             .AddSingleton<ThreadStore>()
             .AddSingleton<ProtocolThreads>()
             .AddSingleton<ProtocolRuns>()
+            .AddSingleton<RunStarter>()
             .AddSingleton<ProtocolAgents>()
             .AddSingleton<ThreadFeed>()
             .AddSingleton<ThreadCommandHandler>()
@@ -44,19 +45,25 @@ internal static partial class AgentProtocolEndpoint
     {
         var api = app.MapGroup(BasePath);
         var options = app.Services.GetRequiredService<PeerOptions>();
-        api.MapRoute("GET", "/info", _ => Task.FromResult<JsonNode?>(new JsonObject { ["version"] = options.AgentVersion }));
+        api.MapRoute("GET", "/info", RequestFields.None, _ => Task.FromResult<JsonNode?>(new JsonObject { ["version"] = options.AgentVersion }));
         foreach (var agents in new[] { "/agents", "/assistants" })
         {
-            api.MapRoute("POST", agents + "/search", call => call.Get<ProtocolAgents>().SearchAsync(call.Body, call.Aborted));
-            api.MapRoute("GET", agents + "/{agent}", call => call.Get<ProtocolAgents>().GetAsync(call.GetPathParameter("agent")!, call.Aborted));
-            api.MapRoute("GET", agents + "/{agent}/schemas", call => call.Get<ProtocolAgents>().GetSchemasAsync(call.GetPathParameter("agent")!, call.Aborted));
+            api.MapRoute("POST", agents + "/search", ProtocolFields.SearchAgents, call => call.Get<ProtocolAgents>().SearchAsync(call.Body, call.Aborted));
+            api.MapRoute("GET", agents + "/{agent}", RequestFields.None, call =>
+                call.Get<ProtocolAgents>().GetAsync(call.GetPathParameter("agent")!, call.Aborted)
+            );
+            api.MapRoute("GET", agents + "/{agent}/schemas", RequestFields.None, call =>
+                call.Get<ProtocolAgents>().GetSchemasAsync(call.GetPathParameter("agent")!, call.Aborted)
+            );
         }
 
         MapThreads(api);
         MapRuns(api, "/runs");
         MapRuns(api, "/threads/{thread}/runs");
-        api.MapRoute("POST", "/runs/search", call => call.Get<ProtocolRuns>().SearchAsync(null, call.Body, call.Aborted));
-        api.MapRoute("GET", "/threads/{thread}/runs", call => call.Get<ProtocolRuns>().SearchAsync(call.ThreadId, call.Query, call.Aborted));
+        api.MapRoute("POST", "/runs/search", ProtocolFields.SearchRuns, call => call.Get<ProtocolRuns>().SearchAsync(null, call.Body, call.Aborted));
+        api.MapRoute("GET", "/threads/{thread}/runs", ProtocolFields.ListRuns, call =>
+            call.Get<ProtocolRuns>().SearchAsync(call.ThreadId, call.Query, call.Aborted)
+        );
         MapStore(api);
         api.Map("/{**path}", context =>
             WriteErrorAsync(
@@ -70,29 +77,41 @@ internal static partial class AgentProtocolEndpoint
 
     private static void MapThreads(RouteGroupBuilder api)
     {
-        api.MapRoute("POST", "/threads", call => call.Get<ProtocolThreads>().CreateAsync(call.Body, call.Aborted));
-        api.MapRoute("POST", "/threads/search", call => call.Get<ProtocolThreads>().SearchAsync(call.Body, call.Aborted));
-        api.MapRoute("GET", "/threads/{thread}", call => call.Get<ProtocolThreads>().GetAsync(call.ThreadId!, call.Aborted));
-        api.MapRoute("PATCH", "/threads/{thread}", call => call.Get<ProtocolThreads>().PatchAsync(call.ThreadId!, call.Body, call.Aborted));
-        api.MapRoute("DELETE", "/threads/{thread}", call => call.Get<ProtocolThreads>().DeleteAsync(call.ThreadId!, call.Aborted));
-        api.MapRoute("POST", "/threads/{thread}/copy", call => call.Get<ProtocolThreads>().CopyAsync(call.ThreadId!, call.Aborted));
-        api.MapRoute("GET", "/threads/{thread}/history", call => call.Get<ProtocolThreads>().GetHistoryAsync(call.ThreadId!, call.Query, call.Aborted));
-        api.MapRoute("POST", "/threads/{thread}/history", call => call.Get<ProtocolThreads>().GetHistoryAsync(call.ThreadId!, call.Body, call.Aborted));
-        api.MapRoute("GET", "/threads/{thread}/state", call => call.Get<ProtocolThreads>().GetStateAsync(call.ThreadId!, call.Aborted));
-        api.MapRoute("POST", "/threads/{thread}/commands", call => call.Get<ThreadCommandHandler>().ExecuteAsync(call.ThreadId!, call.Body, call.Aborted));
+        api.MapRoute("POST", "/threads", ProtocolFields.CreateThread, call => call.Get<ProtocolThreads>().CreateAsync(call.Body, call.Aborted));
+        api.MapRoute("POST", "/threads/search", ProtocolFields.SearchThreads, call => call.Get<ProtocolThreads>().SearchAsync(call.Body, call.Aborted));
+        api.MapRoute("GET", "/threads/{thread}", RequestFields.None, call => call.Get<ProtocolThreads>().GetAsync(call.ThreadId!, call.Aborted));
+        api.MapRoute("PATCH", "/threads/{thread}", ProtocolFields.PatchThread, call =>
+            call.Get<ProtocolThreads>().PatchAsync(call.ThreadId!, call.Body, call.Aborted)
+        );
+        api.MapRoute("DELETE", "/threads/{thread}", RequestFields.None, call => call.Get<ProtocolThreads>().DeleteAsync(call.ThreadId!, call.Aborted));
+        api.MapRoute("POST", "/threads/{thread}/copy", RequestFields.None, call => call.Get<ProtocolThreads>().CopyAsync(call.ThreadId!, call.Aborted));
+        api.MapRoute("GET", "/threads/{thread}/history", ProtocolFields.GetHistory, call =>
+            call.Get<ProtocolThreads>().GetHistoryAsync(call.ThreadId!, call.Query, call.Aborted)
+        );
+        api.MapRoute("POST", "/threads/{thread}/history", ProtocolFields.PostHistory, call =>
+            call.Get<ProtocolThreads>().GetHistoryAsync(call.ThreadId!, call.Body, call.Aborted)
+        );
+        api.MapRoute("GET", "/threads/{thread}/state", ProtocolFields.GetState, call => GetCheckpointAsync(call, null));
+        api.MapRoute("GET", "/threads/{thread}/state/{id}", ProtocolFields.GetState, call => GetCheckpointAsync(call, call.GetPathParameter("id")));
+        api.MapRoute("POST", "/threads/{thread}/state/checkpoint", ProtocolFields.PostState, call =>
+            GetCheckpointAsync(call, call.Body.FindMember("checkpoint")?.FindString("checkpoint_id"))
+        );
+        api.MapRoute("POST", "/threads/{thread}/commands", ProtocolFields.ThreadCommand, call =>
+            call.Get<ThreadCommandHandler>().ExecuteAsync(call.ThreadId!, call.Body, call.Aborted)
+        );
 
         // LangGraph clients use the second path, and also use GET without a WebSocket.
         foreach (var path in new[] { "/threads/{thread}/stream", "/threads/{thread}/stream/events" })
         {
-            api.MapRoute("POST", path, StreamThreadEventsAsync);
-            api.MapRoute("GET", path, StreamThreadRunsAsync);
+            api.MapRoute("POST", path, ProtocolFields.Subscribe, StreamThreadEventsAsync);
+            api.MapRoute("GET", path, ProtocolFields.StreamThread, StreamThreadRunsAsync);
         }
     }
 
     private static void MapRuns(RouteGroupBuilder api, string runs)
     {
-        api.MapRoute("POST", runs, async call => ProtocolRunMapper.ToJson(await StartRunAsync(call)));
-        api.MapRoute("POST", runs + "/wait", async call =>
+        api.MapRoute("POST", runs, ProtocolFields.CreateRun, async call => ProtocolRunMapper.ToJson(await StartRunAsync(call)));
+        api.MapRoute("POST", runs + "/wait", ProtocolFields.CreateRun, async call =>
         {
             var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
             return await WaitAsync(
@@ -102,7 +121,7 @@ internal static partial class AgentProtocolEndpoint
                 call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel")
             );
         });
-        api.MapRoute("POST", runs + "/stream", async call =>
+        api.MapRoute("POST", runs + "/stream", ProtocolFields.CreateRun, async call =>
         {
             var run = await StartRunAsync(call);
             var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
@@ -114,23 +133,22 @@ internal static partial class AgentProtocolEndpoint
             );
             return null;
         });
-        api.MapRoute("GET", runs + "/{run}", async call => ProtocolRunMapper.ToJson(await GetRunAsync(call)));
-        api.MapRoute("GET", runs + "/{run}/wait", async call => await WaitAsync(call, await GetRunAsync(call), false, "continue"));
-        api.MapRoute("GET", runs + "/{run}/join", async call =>
-            await WaitAsync(call, await GetRunAsync(call), true, call.Query.FindString("cancel_on_disconnect") == "1" ? "cancel" : "continue")
+        api.MapRoute("GET", runs + "/{run}", RequestFields.None, async call => ProtocolRunMapper.ToJson(await GetRunAsync(call)));
+        api.MapRoute("GET", runs + "/{run}/wait", RequestFields.None, async call => await WaitAsync(call, await GetRunAsync(call), false, "continue"));
+        api.MapRoute("GET", runs + "/{run}/join", ProtocolFields.JoinRun, async call =>
+            await WaitAsync(call, await GetRunAsync(call), true, call.JoinDisconnectMode)
         );
-        api.MapRoute("GET", runs + "/{run}/stream", async call =>
+        api.MapRoute("GET", runs + "/{run}/stream", ProtocolFields.StreamRun, async call =>
         {
-            var isCancelled = call.Query.FindString("cancel_on_disconnect") == "1";
-            await StreamAsync(call, await GetRunAsync(call), call.Query.FindMember("stream_mode"), isCancelled ? "cancel" : "continue");
+            await StreamAsync(call, await GetRunAsync(call), call.Query.FindMember("stream_mode"), call.JoinDisconnectMode);
             return null;
         });
-        api.MapRoute("POST", runs + "/{run}/cancel", async call =>
+        api.MapRoute("POST", runs + "/{run}/cancel", ProtocolFields.CancelRun, async call =>
         {
-            await call.Get<ProtocolRuns>().CancelAsync(await GetRunAsync(call), call.Aborted);
+            await call.Get<ProtocolRuns>().CancelAsync(await GetRunAsync(call), call.Query.FindString("action") == "rollback", call.Aborted);
             return null;
         });
-        api.MapRoute("DELETE", runs + "/{run}", async call =>
+        api.MapRoute("DELETE", runs + "/{run}", RequestFields.None, async call =>
         {
             call.Get<ProtocolRuns>().Delete(await GetRunAsync(call));
             return null;
@@ -139,9 +157,9 @@ internal static partial class AgentProtocolEndpoint
 
     private static void MapStore(RouteGroupBuilder api)
     {
-        api.MapRoute("PUT", "/store/items", call => call.Get<ProtocolItemStore>().PutAsync(call.Body, call.Aborted));
-        api.MapRoute("DELETE", "/store/items", call => call.Get<ProtocolItemStore>().DeleteAsync(call.Body, call.Aborted));
-        api.MapRoute("GET", "/store/items", async call =>
+        api.MapRoute("PUT", "/store/items", ProtocolFields.PutItem, call => call.Get<ProtocolItemStore>().PutAsync(call.Body, call.Aborted));
+        api.MapRoute("DELETE", "/store/items", ProtocolFields.DeleteItem, call => call.Get<ProtocolItemStore>().DeleteAsync(call.Body, call.Aborted));
+        api.MapRoute("GET", "/store/items", ProtocolFields.GetItem, async call =>
         {
             // A single value contains the namespace segments, separated by dots.
             var given = call.Context.Request.Query["namespace"];
@@ -149,13 +167,16 @@ internal static partial class AgentProtocolEndpoint
             var item = await call.Get<ProtocolItemStore>().GetAsync(space, call.Query.FindString("key"), call.Aborted);
             return item is null && call.AcceptsOnlyJson ? throw AgentProtocolException.NotFound("Item not found.") : item ?? ProtocolCall.Null;
         });
-        api.MapRoute("POST", "/store/items/search", call => call.Get<ProtocolItemStore>().SearchAsync(call.Body, call.Aborted));
-        api.MapRoute("POST", "/store/namespaces", async call =>
+        api.MapRoute("POST", "/store/items/search", ProtocolFields.SearchItems, call => call.Get<ProtocolItemStore>().SearchAsync(call.Body, call.Aborted));
+        api.MapRoute("POST", "/store/namespaces", ProtocolFields.ListNamespaces, async call =>
         {
             var all = await call.Get<ProtocolItemStore>().ListNamespacesAsync(call.Body, call.Aborted);
             return call.AcceptsOnlyJson ? all : new JsonObject { ["namespaces"] = all };
         });
     }
+
+    private static Task<JsonNode?> GetCheckpointAsync(ProtocolCall call, string? id) =>
+        call.Get<ProtocolThreads>().GetCheckpointAsync(call.ThreadId!, id, call.Aborted);
 
     private static Task<TaskView> GetRunAsync(ProtocolCall call) =>
         call.Get<ProtocolRuns>().GetAsync(call.ThreadId, call.GetPathParameter("run")!, call.Aborted);
@@ -163,7 +184,7 @@ internal static partial class AgentProtocolEndpoint
     // LangGraph clients append these header values to their configured base URL.
     private static async Task<TaskView> StartRunAsync(ProtocolCall call)
     {
-        var run = await call.Get<ProtocolRuns>().StartAsync(call.ThreadId, call.Body, call.Aborted);
+        var run = await call.Get<RunStarter>().StartAsync(call.ThreadId, call.Body, call.Aborted);
         var thread = call.ThreadId is { } id ? $"/threads/{id}" : "";
         call.Context.Response.Headers.ContentLocation = $"{thread}/runs/{ProtocolRunMapper.ToRunId(run.Id)}";
         return run;
@@ -196,7 +217,9 @@ internal static partial class AgentProtocolEndpoint
 
         try
         {
-            await SendAsync(call, runs.StreamAsync(run, RunRequest.ParseStreamModes(modes), call.Aborted), e => FormatEvent(e.Event, e.Data));
+            await SendAsync(call, runs.StreamAsync(run, RunRequest.ParseStreamModes(modes), endsAtInterrupt: true, call.Aborted), e =>
+                FormatEvent(e.Event, e.Data)
+            );
         }
         catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && onDisconnect == "cancel")
         {
@@ -269,14 +292,16 @@ internal static partial class AgentProtocolEndpoint
         }
     }
 
-    private static void MapRoute(this RouteGroupBuilder api, string httpMethod, string path, RouteHandler handler) =>
-        api.MapMethods(path, [httpMethod], (RequestDelegate)(context => ServeAsync(context, handler)));
+    private static void MapRoute(this RouteGroupBuilder api, string httpMethod, string path, RequestFields fields, RouteHandler handler) =>
+        api.MapMethods(path, [httpMethod], (RequestDelegate)(context => ServeAsync(context, fields, handler)));
 
-    private static async Task ServeAsync(HttpContext context, RouteHandler handler)
+    private static async Task ServeAsync(HttpContext context, RequestFields fields, RouteHandler handler)
     {
         try
         {
             var call = new ProtocolCall(context, await A2aEndpoint.ReadJsonBodyAsync(context));
+            (fields.IsQuery ? RequestFields.None : fields).Validate(call.Body, "");
+            (fields.IsQuery ? fields : RequestFields.None).Validate(call.Query, "");
             if (await handler(call) is { } json)
             {
                 await call.WriteAsync(json == ProtocolCall.Null ? "null" : json.ToJsonString(JsonText.Plain), Json);

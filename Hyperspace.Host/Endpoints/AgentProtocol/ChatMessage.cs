@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
@@ -8,12 +9,16 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="Id">The message id.</param>
 /// <param name="Role">The sender's role: "user", "assistant", "system" or "tool".</param>
 /// <param name="Text">The message text.</param>
-internal sealed record ChatMessage(string Id, string Role, string Text)
+/// <param name="Fields">
+/// The message's other fields as a JSON object, such as content blocks and tool calls, or null if it has none. A client replaces its own copy of a message
+/// with the copy that the peer returns, so no field may be lost.
+/// </param>
+internal sealed record ChatMessage(string Id, string Role, string Text, string? Fields = null)
 {
     private static readonly (string Role, string Type)[] Names = [("user", "human"), ("assistant", "ai"), ("system", "system"), ("tool", "tool")];
 
     /// <summary>Parses a client's list of messages. Returns null if the list is absent.</summary>
-    /// <exception cref="AgentProtocolException">The value is not a list of messages, or a message has content other than text.</exception>
+    /// <exception cref="AgentProtocolException">The value is not a list of messages.</exception>
     public static IReadOnlyList<ChatMessage>? ParseList(JsonElement? given) =>
         given switch
         {
@@ -22,21 +27,26 @@ internal sealed record ChatMessage(string Id, string Role, string Text)
             _ => throw AgentProtocolException.Invalid("'messages' must be an array, for example [{\"role\":\"user\",\"content\":\"…\"}]."),
         };
 
-    /// <summary>Converts the message to the JSON that clients expect.</summary>
-    public JsonObject ToJson() =>
-        new()
-        {
-            ["id"] = Id,
-            ["type"] = Names.First(n => n.Role == Role).Type,
-            ["role"] = Role,
-            ["content"] = Text,
-        };
-
     /// <summary>Converts messages to the JSON array that clients expect.</summary>
     public static JsonArray ToJson(IEnumerable<ChatMessage> messages) => [.. messages.Select(m => m.ToJson())];
 
     /// <summary>Returns the role for an Agent Protocol role name or a LangChain type name. Defaults to "user".</summary>
     public static string ParseRole(string? name) => Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role ?? "user";
+
+    /// <summary>Converts the message to the JSON that clients expect.</summary>
+    public JsonObject ToJson()
+    {
+        var json = Fields is null ? [] : (JsonObject)StrictJson.ParseNode(Fields)!;
+        json["id"] = Id;
+        json["type"] = Names.First(n => n.Role == Role).Type;
+        json["role"] = Role;
+        json.TryAdd("content", Text);
+        return json;
+    }
+
+    /// <summary>Returns the message's content blocks, or null if its content is only text.</summary>
+    public JsonArray? GetBlocks() =>
+        ToJson()["content"] is JsonArray blocks && blocks.Any(block => block!["type"]?.ToString() is not (null or "text")) ? blocks : null;
 
     private static ChatMessage Parse(JsonElement message)
     {
@@ -44,12 +54,23 @@ internal sealed record ChatMessage(string Id, string Role, string Text)
         var role = Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role
             ?? throw AgentProtocolException.Invalid($"Unknown message role '{name}': expected user, assistant, system or tool.");
         var content = message.FindMember("content");
-        return
-            content is { ValueKind: JsonValueKind.String }
-            || (content is { ValueKind: JsonValueKind.Array } && content.EnumerateItems().All(block => block.FindString("text") is not null))
-            ? new ChatMessage(message.FindString("id") is { Length: > 0 } id ? id : Guid.NewGuid().ToString(), role, content.JoinTextBlocks())
-            : throw AgentProtocolException.Invalid(
-                "A message's 'content' must be a string or an array of blocks that each have 'text'. Other content types are not supported."
-            );
+        var isText = content is { ValueKind: JsonValueKind.String };
+        if (!isText && (content is not { ValueKind: JsonValueKind.Array } || content.EnumerateItems().Any(block => block.ValueKind != JsonValueKind.Object)))
+        {
+            throw AgentProtocolException.Invalid("A message's 'content' must be a string or an array of content blocks.");
+        }
+
+        var fields = new JsonObject(
+            message
+                .EnumerateObject()
+                .Where(field => field.Name is not ("id" or "type" or "role") && !(isText && field.Name == "content"))
+                .Select(field => KeyValuePair.Create(field.Name, JsonSerializer.SerializeToNode(field.Value)))
+        );
+        return new ChatMessage(
+            message.FindString("id") is { Length: > 0 } id ? id : Guid.NewGuid().ToString(),
+            role,
+            content.JoinTextBlocks(),
+            fields.Count == 0 ? null : fields.ToJsonString(JsonText.Plain)
+        );
     }
 }

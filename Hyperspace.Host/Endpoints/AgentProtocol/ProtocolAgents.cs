@@ -53,7 +53,7 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
         var all = found
             .Prepend(CreateDefaultAgent())
             .Where(agent => name is null || agent["name"]!.ToString().Contains(name, StringComparison.OrdinalIgnoreCase))
-            .Where(agent => ProtocolThreads.MatchesFilter((JsonObject)agent["metadata"]!, ProtocolThreads.ReadMetadata(body)));
+            .Where(agent => JsonFilter.Matches(agent["metadata"], ProtocolThreads.ReadMetadata(body)));
         return new JsonArray([.. all.Skip(offset).Take(limit)]);
     }
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -26,15 +27,20 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     /// <summary>The thread id from the path, or null if the path has none.</summary>
     public string? ThreadId => GetPathParameter("thread");
 
-    /// <summary>The query string parameters as a JSON object, in the same shape as a request body.</summary>
+    /// <summary>The query string parameters as a JSON object, in the same shape as a request body. Empty parameters are omitted.</summary>
     public JsonElement Query =>
-        JsonSerializer.SerializeToElement(Context.Request.Query.ToDictionary(q => q.Key, q => q.Value.Count == 1 ? (object?)q.Value[0] : q.Value.ToArray()));
+        JsonSerializer.SerializeToElement(
+            Context.Request.Query.Where(q => q.Value != "").ToDictionary(q => q.Key, q => q.Value.Count == 1 ? (object?)q.Value[0] : q.Value.ToArray())
+        );
 
     /// <summary>
     /// Whether the Accept header explicitly lists JSON. Clients generated from the protocol's OpenAPI document send such a header, and LangGraph clients do
     /// not.
     /// </summary>
     public bool AcceptsOnlyJson => Context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Whether a client that joins a run asks to cancel the run if the client disconnects.</summary>
+    public string JoinDisconnectMode => RequestFields.ParseFlag(Query.FindMember("cancel_on_disconnect")) == true ? "cancel" : "continue";
 
     /// <summary>Resolves a service from the request's service provider.</summary>
     public T Get<T>()

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.A2a;
 
@@ -20,9 +21,11 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
 {
     // A note can have 16 tags, and one tag marks the root namespace of all items.
     private const int MaxDepth = 15;
+    private const int MaxQueryResults = 100;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private readonly StripedLock _itemLocks = new();
 
-    /// <summary>Creates an item or replaces its value.</summary>
+    /// <summary>Creates an item or replaces its value and its time to live.</summary>
     public async Task<JsonNode?> PutAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (space, key) = (ParseNamespace(body.FindMember("namespace")), RequireKey(body.FindString("key")));
@@ -31,35 +34,26 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
             throw AgentProtocolException.Invalid($"Invalid item: 'value' must be an object, and 'namespace' can have at most {MaxDepth} segments.");
         }
 
-        var (session, now) = (GetSessionId(space, key), time.GetUtcNow().UtcDateTime);
-        var old = (await ListAsync(session, 100, cancellationToken)).ToList();
-        var item = new JsonObject
+        if (space is [var only] && (only.Length == 0 || only.Contains('.', StringComparison.Ordinal)))
         {
-            ["namespace"] = ToJson(space),
-            ["key"] = key,
-            ["value"] = JsonObject.Create(value),
-            ["created_at"] = old.Count > 0 ? old[0].Item["created_at"]!.DeepClone() : now,
-            ["updated_at"] = now,
-        };
-        string[] tags = [.. Enumerable.Range(0, space.Count + 1).Select(depth => GetTag(space.Take(depth)))];
-        await AskAsync<MemoryStored>(new MemoryCommands.Store(session, item.ToJsonString(JsonText.Plain), Tags: tags), cancellationToken);
-        foreach (var (note, _) in old)
-        {
-            await AskAsync<MemoriesForgotten>(new MemoryCommands.Forget(note.Id), cancellationToken);
+            // A GET request could not name this namespace.
+            throw AgentProtocolException.Invalid($"Invalid namespace '{only}': a single segment cannot be empty or contain a period.");
         }
 
-        return null;
+        var ttl = body.FindMember("ttl") is { ValueKind: JsonValueKind.Number } minutes ? TimeSpan.FromMinutes(minutes.GetDouble()) : (TimeSpan?)null;
+        return await _itemLocks.RunAsync(GetSessionId(space, key), () => ReplaceAsync(space, key, value, ttl), cancellationToken);
     }
 
     /// <summary>Returns an item, or null if it does not exist.</summary>
     public async Task<JsonNode?> GetAsync(IReadOnlyList<string> space, string? key, CancellationToken cancellationToken) =>
-        (await ListAsync(GetSessionId(space, RequireKey(key)), 1, cancellationToken)).Select(found => found.Item).FirstOrDefault();
+        ParseItems(await ListAsync(new(GetSessionId(space, RequireKey(key)), Limit: 1), cancellationToken)).FirstOrDefault();
 
     /// <summary>Deletes an item. Succeeds even if the item does not exist.</summary>
     public async Task<JsonNode?> DeleteAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var session = GetSessionId(ParseNamespace(body.FindMember("namespace")), RequireKey(body.FindString("key")));
-        await AskAsync<MemoriesForgotten>(new MemoryCommands.Forget(SessionId: session), cancellationToken);
+        var forget = new MemoryCommands.Forget(SessionId: session);
+        await _itemLocks.RunAsync(session, () => AskAsync<MemoriesForgotten>(forget, CancellationToken.None), cancellationToken);
         return null;
     }
 
@@ -68,45 +62,33 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     {
         var (tag, (offset, limit)) = (GetTag(ParseNamespace(body.FindMember("namespace_prefix"))), ProtocolThreads.ReadPage(body));
         var filter = body.FindMember("filter") is { ValueKind: JsonValueKind.Object } wanted ? JsonObject.Create(wanted) : null;
-        var found = body.FindString("query") is { Length: > 0 } query
-            ? ParseItems((await AskAsync<MemoriesFound>(new MemoryCommands.Recall(query, Tags: [tag], Limit: 100), cancellationToken)).Notes)
-                .Select(found =>
-                {
-                    found.Item["score"] = found.Note.Score;
-                    return found;
-                })
-            : (await ListAsync(null, ThreadLimits.MaxScannedNotes, cancellationToken)).Where(found => found.Note.Tags.Contains(tag));
-        var items = found.Select(f => f.Item).Where(item => ProtocolThreads.MatchesFilter((JsonObject)item["value"]!, filter));
-        return new JsonObject { ["items"] = new JsonArray([.. items.Skip(offset).Take(limit)]) };
+        var query = body.FindString("query") is { Length: > 0 } text ? new MemoryCommands.Recall(text, Tags: [tag], Limit: MaxQueryResults) : null;
+        var notes = query is null ? await ScanAsync(tag, cancellationToken) : (await AskAsync<MemoriesFound>(query, cancellationToken)).Notes;
+        var page = ParseItems(notes, isScored: query is not null).Where(item => JsonFilter.Matches(item["value"], filter)).Skip(offset).Take(limit).ToList();
+        var maxNotes = query?.Limit ?? ThreadLimits.MaxScannedNotes;
+        return page.Count < limit && notes.Count >= maxNotes ? throw CreateScanError(maxNotes) : new JsonObject { ["items"] = new JsonArray([.. page]) };
     }
 
-    /// <summary>Lists the namespaces that contain items.</summary>
+    /// <summary>Lists the namespaces that contain items. In a prefix or suffix, "*" matches any segment.</summary>
     public async Task<JsonArray> ListNamespacesAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (prefix, suffix) = (ParseNamespace(body.FindMember("prefix")), ParseNamespace(body.FindMember("suffix")));
         var depth = A2aTaskService.ReadInteger(body, "max_depth") ?? MaxDepth;
         var (offset, limit) = (A2aTaskService.ReadInteger(body, "offset") ?? 0, A2aTaskService.ReadInteger(body, "limit") ?? 100);
-        var all = (await ListAsync(null, ThreadLimits.MaxScannedNotes, cancellationToken))
-            .Select(found => found.Item["namespace"]!.AsArray().Select(name => name!.ToString()).ToList())
-            .Where(space => space.Take(prefix.Count).SequenceEqual(prefix) && space.TakeLast(suffix.Count).SequenceEqual(suffix))
+        var notes = await ScanAsync(GetTag(prefix.TakeWhile(name => name != "*")), cancellationToken);
+        var all = ParseItems(notes.Count < ThreadLimits.MaxScannedNotes ? notes : throw CreateScanError(notes.Count))
+            .Select(item => item["namespace"]!.AsArray().Select(name => name!.ToString()).ToList())
+            .Where(space => Matches(space.Take(prefix.Count), prefix) && Matches(space.TakeLast(suffix.Count), suffix))
             .Select(space => ToJson([.. space.Take(depth)]))
             .DistinctBy(space => space.ToJsonString())
             .OrderBy(space => space.ToJsonString(), StringComparer.Ordinal);
         return [.. all.Skip(offset).Take(limit)];
+
+        static bool Matches(IEnumerable<string> names, IReadOnlyList<string> pattern) =>
+            names.Select((name, i) => pattern[i] == "*" ? "*" : name).SequenceEqual(pattern);
     }
 
-    /// <summary>Parses a namespace into its segments.</summary>
-    /// <exception cref="AgentProtocolException">The namespace is not an array of strings.</exception>
-    private static IReadOnlyList<string> ParseNamespace(JsonElement? given) =>
-        given switch
-        {
-            null or { ValueKind: JsonValueKind.Null } => [],
-            { ValueKind: JsonValueKind.Array } names when names.EnumerateArray().All(n => n.ValueKind == JsonValueKind.String) =>
-            [
-                .. names.EnumerateArray().Select(n => n.GetString()!),
-            ],
-            _ => throw AgentProtocolException.Invalid("A namespace must be an array of strings, for example [\"users\",\"ada\"]."),
-        };
+    private static IReadOnlyList<string> ParseNamespace(JsonElement? given) => [.. given.EnumerateItems().Select(name => name.GetString()!)];
 
     private static string RequireKey(string? key) => key is { Length: > 0 } ? key : throw AgentProtocolException.Invalid("The item's 'key' is required.");
 
@@ -118,13 +100,70 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
 
     private static string ComputeHash(string[] names) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, 16));
 
-    private static IEnumerable<(MemoryNote Note, JsonObject Item)> ParseItems(IEnumerable<MemoryNote> notes) =>
+    private static AgentProtocolException CreateScanError(int maxNotes) =>
+        AgentProtocolException.Invalid($"The result would be incomplete: a search reads at most {maxNotes} items. Use a longer prefix or a narrower query.");
+
+    // An item has two notes while it is being replaced, or if a crash interrupted the replacement. The newest note is the item.
+    private static IEnumerable<JsonObject> ParseItems(IEnumerable<MemoryNote> notes, bool isScored = false) =>
         notes
             .Where(note => note.SessionId.Value.StartsWith("item-", StringComparison.Ordinal) && note.Content.StartsWith('{'))
-            .Select(note => (note, (JsonObject)StrictJson.ParseNode(note.Content)!));
+            .GroupBy(note => note.SessionId)
+            .Select(versions => isScored ? versions.MaxBy(note => note.At)! : versions.First())
+            .Select(note =>
+            {
+                var item = (JsonObject)StrictJson.ParseNode(note.Content)!;
+                if (isScored)
+                {
+                    item["score"] = note.Score;
+                }
 
-    private async Task<IEnumerable<(MemoryNote Note, JsonObject Item)>> ListAsync(string? session, int limit, CancellationToken cancellationToken) =>
-        ParseItems((await AskAsync<MemoriesFound>(new MemoryCommands.List(session, Limit: limit), cancellationToken)).Notes);
+                return item;
+            });
+
+    // Continues if the client disconnects, because the old note must not outlive the new one.
+    private async Task<JsonNode?> ReplaceAsync(IReadOnlyList<string> space, string key, JsonElement value, TimeSpan? ttl)
+    {
+        var (session, now) = (GetSessionId(space, key), time.GetUtcNow());
+        var old = await ListAsync(new(session), CancellationToken.None);
+        var item = new JsonObject
+        {
+            ["namespace"] = ToJson(space),
+            ["key"] = key,
+            ["value"] = JsonObject.Create(value),
+            ["created_at"] = ParseItems(old).FirstOrDefault()?["created_at"]!.DeepClone() ?? now.UtcDateTime,
+            ["updated_at"] = now.UtcDateTime,
+        };
+        string[] tags = [.. Enumerable.Range(0, space.Count + 1).Select(depth => GetTag(space.Take(depth)))];
+        var note = new MemoryCommands.Store(session, item.ToJsonString(JsonText.Plain), Tags: tags, ExpiresAt: time.GetUtcNow() + ttl);
+        try
+        {
+            await AskAsync<MemoryStored>(note, CancellationToken.None);
+        }
+        catch (JsonRpcException e) when (e.StableCode == ErrorCodes.InvalidParams && note.ExpiresAt <= time.GetUtcNow())
+        {
+            // The item expired before it was written. It still replaces the old value.
+        }
+
+        foreach (var replaced in old)
+        {
+            try
+            {
+                await AskAsync<MemoriesForgotten>(new MemoryCommands.Forget(replaced.Id), CancellationToken.None);
+            }
+            catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
+            {
+                // The old note has just expired.
+            }
+        }
+
+        return null;
+    }
+
+    private Task<IReadOnlyList<MemoryNote>> ScanAsync(string tag, CancellationToken cancellationToken) =>
+        ListAsync(new(Limit: ThreadLimits.MaxScannedNotes, Tags: [tag]), cancellationToken);
+
+    private async Task<IReadOnlyList<MemoryNote>> ListAsync(MemoryCommands.List list, CancellationToken cancellationToken) =>
+        (await AskAsync<MemoriesFound>(list, cancellationToken)).Notes;
 
     private Task<TReply> AskAsync<TReply>(object command, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Memory, TReply>(command, Timeout, cancellationToken);

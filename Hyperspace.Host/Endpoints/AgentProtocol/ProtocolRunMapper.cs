@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -8,7 +9,13 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <summary>Converts this peer's tasks to Agent Protocol runs, including tasks that were created through another API.</summary>
 internal static class ProtocolRunMapper
 {
+    /// <summary>The name under which a run's agent id, metadata and input messages are stored in its task's context.</summary>
+    public const string ContextName = "agentProtocol";
+
     private const string TaskPrefix = "task_";
+
+    /// <summary>Returns whether an id has the form of a task id. A run's reply has the id of its task.</summary>
+    public static bool IsTaskId(string id) => id.StartsWith(TaskPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns a task's run id, which is the UUID contained in the task id.</summary>
     public static string ToRunId(TaskId task) => Guid.ParseExact(task.Value[TaskPrefix.Length..], "N").ToString();
@@ -20,19 +27,64 @@ internal static class ProtocolRunMapper
     public static string GetStatus(TaskView task) =>
         task.Status switch
         {
-            WorkStatus.Completed => A2aTaskMapper.GetInputRequest(task) is null ? "success" : "interrupted",
-            WorkStatus.Canceled => "interrupted",
+            WorkStatus.Completed => "success",
+            WorkStatus.Canceled or WorkStatus.InputRequired => "interrupted",
             WorkStatus.Failed => GetError(task).Code == ErrorCodes.Timeout ? "timeout" : "error",
             _ => "pending",
         };
 
+    /// <summary>Returns whether a run has ended or cannot continue without an answer.</summary>
+    public static bool HasStopped(TaskView task) => task.EndedAt is not null || task.Status == WorkStatus.InputRequired;
+
+    /// <summary>Returns the time of a run's latest change of status.</summary>
+    public static DateTimeOffset GetUpdatedAt(TaskView task) =>
+        task.EndedAt ?? task.Steps.SelectMany(step => step.Attempts).Max(attempt => attempt.EndedAt ?? attempt.StartedAt) ?? task.StartedAt;
+
+    /// <summary>Returns the id of the agent that a run was sent to.</summary>
+    public static string GetAgentId(TaskView task) => GetRequest(task)?["agentId"]?.ToString() ?? task.Request.TaskType ?? RunRequest.DefaultAgentId;
+
+    /// <summary>Returns the messages that a run adds to its thread, or replaces in it, before its reply.</summary>
+    public static IEnumerable<ChatMessage> GetInputMessages(TaskView task)
+    {
+        if (GetOwnContext(task)?["messages"] is { } messages)
+        {
+            return ChatMessage.ParseList(JsonSerializer.SerializeToElement(messages))!;
+        }
+
+        // The task was created through another API or by an older version.
+        if (A2aTaskMapper.GetOriginalMessage(task)?["parts"] is not JsonArray parts)
+        {
+            var text = StrictJson.ParseNode(task.Request.Input) switch
+            {
+                JsonValue input => input.ToString(),
+                JsonObject input => ((input["messages"] as JsonArray)?.LastOrDefault() as JsonObject)?["content"]?.ToString(),
+                _ => null,
+            };
+            return text is null ? [] : [new ChatMessage($"{task.Id}-0", "user", text)];
+        }
+
+        return parts
+            .OfType<JsonObject>()
+            .Where(part => part["text"] is not null)
+            .Select(
+                (part, i) =>
+                {
+                    var metadata = part["metadata"] as JsonObject;
+                    return new ChatMessage(
+                        metadata?["id"]?.ToString() ?? $"{task.Id}-{i}",
+                        ChatMessage.ParseRole(metadata?["role"]?.ToString()),
+                        part["text"]!.ToString()
+                    );
+                }
+            );
+    }
+
     /// <summary>Converts a task to an Agent Protocol run object.</summary>
     public static JsonObject ToJson(TaskView task)
     {
-        var requestMetadata = A2aTaskMapper.GetOriginalMessage(task)?["metadata"] as JsonObject;
-        var metadata = requestMetadata?["run"]?.DeepClone() as JsonObject ?? [];
+        var metadata = GetRequest(task)?["run"]?.DeepClone() as JsonObject ?? [];
         metadata["spent"] = task.Spent.ToDecimal();
-        var agent = requestMetadata?["agentId"]?.ToString() ?? task.Request.TaskType ?? RunRequest.DefaultAgentId;
+        var agent = GetAgentId(task);
         var json = new JsonObject
         {
             ["run_id"] = ToRunId(task.Id),
@@ -40,7 +92,7 @@ internal static class ProtocolRunMapper
             ["agent_id"] = agent,
             ["assistant_id"] = agent,
             ["created_at"] = task.StartedAt.UtcDateTime,
-            ["updated_at"] = (task.EndedAt ?? task.StartedAt).UtcDateTime,
+            ["updated_at"] = GetUpdatedAt(task).UtcDateTime,
             ["status"] = GetStatus(task),
             ["metadata"] = metadata,
             ["multitask_strategy"] = "reject",
@@ -59,6 +111,11 @@ internal static class ProtocolRunMapper
         var (code, message) = GetError(task);
         return new JsonObject { ["error"] = code, ["message"] = message };
     }
+
+    private static JsonObject? GetOwnContext(TaskView task) => (StrictJson.ParseNode(task.Request.Context ?? "null") as JsonObject)?[ContextName] as JsonObject;
+
+    // Older versions stored the agent id and the metadata in the A2A message.
+    private static JsonObject? GetRequest(TaskView task) => GetOwnContext(task) ?? A2aTaskMapper.GetOriginalMessage(task)?["metadata"] as JsonObject;
 
     private static (string Code, string Message) GetError(TaskView task) =>
         ErrorText.Parse(task.Error ?? "") is { Code.Length: > 0 } error ? (error.Code, error.Message)

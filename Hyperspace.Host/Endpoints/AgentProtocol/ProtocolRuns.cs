@@ -16,73 +16,6 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="watch">The watcher that reports task changes.</param>
 internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A2aTaskService tasks, TaskStateWatcher watch)
 {
-    private const int LockStripeCount = 64;
-    private readonly SemaphoreSlim[] _gates = [.. Enumerable.Range(0, LockStripeCount).Select(_ => new SemaphoreSlim(1))];
-
-    /// <summary>Starts a run. A thread can have only one active run at a time.</summary>
-    /// <param name="threadId">The thread id, or null to use the id in the request body. If neither is set, the run has no thread.</param>
-    /// <param name="body">The request body.</param>
-    /// <param name="cancellationToken">
-    /// Cancels the steps before the run starts. The start itself is always awaited, because the run may have to be canceled if the client has disconnected.
-    /// </param>
-    public async Task<TaskView> StartAsync(string? threadId, JsonElement body, CancellationToken cancellationToken)
-    {
-        var run = RunRequest.Parse(body);
-        threadId ??= body.FindString("thread_id");
-        if (body.FindString("on_completion") == "delete" && threadId is not null)
-        {
-            throw AgentProtocolException.Invalid(
-                "\"on_completion\":\"delete\" is not supported for a run in a thread. "
-                    + "Delete the thread yourself after you read the result, or create the run without a thread."
-            );
-        }
-
-        var thread =
-            threadId is not null
-                ? store.Find(threadId)
-                    ?? (
-                        body.FindString("if_not_exists") == "create"
-                            ? store.Create(threadId, [], ThreadState.Empty)
-                            : throw ThreadStore.CreateNotFoundError(threadId)
-                    )
-            : body.FindString("on_completion") == "keep" ? store.Create(null, [], ThreadState.Empty)
-            : null;
-        if (thread is null)
-        {
-            return await tasks.RunAsync(run.ToTask(Guid.NewGuid().ToString(), [], null), CancellationToken.None);
-        }
-
-        // Serialize starts per thread, so that two concurrent requests cannot both find the thread idle.
-        var gate = _gates[(uint)thread.Id.GetHashCode(StringComparison.Ordinal) % LockStripeCount];
-        await gate.WaitAsync(cancellationToken);
-        try
-        {
-            var earlier = await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
-            foreach (var busy in earlier.Where(r => r.EndedAt is null))
-            {
-                if (body.FindString("multitask_strategy") is not ("interrupt" or "rollback"))
-                {
-                    throw AgentProtocolException.Conflict(
-                        $"Thread '{thread.Id}' is busy with run {ProtocolRunMapper.ToRunId(busy.Id)}. "
-                            + $"Wait for that run to end, or cancel it by passing \"multitask_strategy\":\"interrupt\"."
-                    );
-                }
-
-                await tasks.CancelIfRunningAsync(busy.Id, cancellationToken);
-            }
-
-            var state = earlier.Aggregate(thread.State, (state, r) => state.After(r));
-            var awaitingInput = earlier.LastOrDefault() is { } last && A2aTaskMapper.GetInputRequest(last) is not null ? last : null;
-            var started = await tasks.RunAsync(run.ToTask(thread.Id, state.Messages, awaitingInput), CancellationToken.None);
-            store.Update(thread.Id, (changed, _) => changed);
-            return started;
-        }
-        finally
-        {
-            gate.Release();
-        }
-    }
-
     /// <summary>Returns the task behind a run.</summary>
     /// <param name="threadId">The thread that the run must belong to, or null for any thread.</param>
     /// <param name="runId">The run id.</param>
@@ -96,27 +29,27 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
             ? task
             : throw AgentProtocolException.NotFound($"Run '{runId}' not found{(threadId is null ? "" : $" in thread '{threadId}'")}.");
 
-    /// <summary>Waits for a run to end and returns its final state.</summary>
+    /// <summary>Waits until a run ends or is interrupted by a question.</summary>
     public Task<TaskView> WaitAsync(TaskView task, CancellationToken cancellationToken) => tasks.WaitAsync(task.Id, cancellationToken);
 
     /// <summary>
-    /// Returns the thread's state after a run has ended. If the run failed or was canceled, returns the run's error instead, in a format that makes LangGraph
-    /// clients raise an exception.
+    /// Returns the thread's state after a run has ended or was interrupted. If the run failed or was canceled, returns the run's error instead, in a format
+    /// that makes LangGraph clients raise an exception.
     /// </summary>
     public async Task<JsonObject> GetValuesAsync(TaskView task, CancellationToken cancellationToken) =>
-        task.Status == WorkStatus.Completed
-            ? (await GetStateBeforeAsync(task, cancellationToken)).After(task).ToJson()
+        task.Status is WorkStatus.Completed or WorkStatus.InputRequired
+            ? (await GetStateBeforeAsync(task, cancellationToken)).GetValuesAfter(task)
             : new JsonObject { ["__error__"] = ProtocolRunMapper.ToErrorJson(task) };
 
     /// <summary>Returns a run together with the thread's values and messages after that run.</summary>
     public async Task<JsonObject> GetResultAsync(TaskView task, CancellationToken cancellationToken)
     {
-        var state = (await GetStateBeforeAsync(task, cancellationToken)).After(task);
+        var before = await GetStateBeforeAsync(task, cancellationToken);
         return new JsonObject
         {
             ["run"] = ProtocolRunMapper.ToJson(task),
-            ["values"] = state.ToJson(),
-            ["messages"] = ChatMessage.ToJson(state.Messages),
+            ["values"] = before.GetValuesAfter(task),
+            ["messages"] = ChatMessage.ToJson(before.After(task).Messages),
         };
     }
 
@@ -126,6 +59,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         threadId ??= body.FindString("thread_id");
         var (offset, limit) = ProtocolThreads.ReadPage(body);
         var (status, agent, metadata) = (body.FindString("status"), body.FindString("agent_id"), ProtocolThreads.ReadMetadata(body));
+        status = status == "running" ? "pending" : status;
         var prefix = threadId is null ? "" : A2aTaskSubmission.GetTaskIdPrefix(threadId);
         var found = new JsonArray();
         foreach (var entry in (await tasks.ListEntriesAsync(cancellationToken)).Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal)))
@@ -144,7 +78,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
             if (
                 (status is null || run["status"]!.ToString() == status)
                 && (agent is null || run["agent_id"]!.ToString() == agent)
-                && ProtocolThreads.MatchesFilter((JsonObject)run["metadata"]!, metadata)
+                && JsonFilter.Matches(run["metadata"], metadata)
                 && offset-- <= 0
             )
             {
@@ -155,8 +89,15 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         return found;
     }
 
-    /// <summary>Cancels an active run. Throws if the run has already ended.</summary>
-    public Task CancelAsync(TaskView task, CancellationToken cancellationToken) => tasks.CancelAsync(task.Id.Value, cancellationToken);
+    /// <summary>Cancels an active or interrupted run. A rollback also deletes the run. Throws if the run has already ended.</summary>
+    public async Task CancelAsync(TaskView task, bool isRollback, CancellationToken cancellationToken)
+    {
+        var canceled = await tasks.CancelAsync(task.Id.Value, cancellationToken);
+        if (isRollback)
+        {
+            Delete(canceled);
+        }
+    }
 
     /// <summary>Cancels a run whose client has disconnected.</summary>
     public Task AbandonAsync(TaskView task) => tasks.CancelIfRunningAsync(task.Id, CancellationToken.None);
@@ -173,36 +114,70 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     }
 
     /// <summary>Yields a run's stream events, each with its event name, until the run ends.</summary>
+    /// <param name="run">The run.</param>
+    /// <param name="modes">The stream modes.</param>
+    /// <param name="endsAtInterrupt">Whether the stream also ends when the run is interrupted.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
     public async IAsyncEnumerable<(string Event, JsonNode Data)> StreamAsync(
         TaskView run,
         IReadOnlyList<string> modes,
+        bool endsAtInterrupt,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var (state, lastProgress) = (await GetStateBeforeAsync(run, cancellationToken), (string?)null);
         yield return ("metadata", new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id), ["thread_id"] = A2aTaskMapper.GetContextId(run) });
-        if (run.EndedAt is null && modes.Contains("values"))
+        if (!ProtocolRunMapper.HasStopped(run) && modes.Contains("values"))
         {
-            yield return ("values", state.WithInput(run).ToJson());
+            yield return ("values", (await GetStateBeforeAsync(run, cancellationToken)).WithInput(run).ToJson());
         }
 
-        await foreach (var now in watch.WatchAsync(run.Id, cancellationToken))
+        await foreach (var (change, now, detail) in WatchAsync(run.Id, cancellationToken))
         {
-            if (now.EndedAt is not null)
+            if (change == RunChange.Progressed && modes.Contains("custom"))
             {
-                foreach (var evt in CreateFinalEvents(now, state, modes))
+                yield return ("custom", new JsonObject { ["progress"] = detail });
+            }
+            else if (change == RunChange.Stopped)
+            {
+                foreach (var evt in CreateFinalEvents(now, await GetStateBeforeAsync(now, cancellationToken), modes))
                 {
                     yield return evt;
                 }
-            }
-            else if (now.Steps.Select(s => s.Progress).LastOrDefault(p => p is not null) is { } progress && progress != lastProgress)
-            {
-                lastProgress = progress;
-                if (modes.Contains("custom"))
+
+                if (endsAtInterrupt)
                 {
-                    yield return ("custom", new JsonObject { ["progress"] = progress });
+                    yield break;
                 }
             }
+        }
+    }
+
+    /// <summary>Yields the changes of a run that clients can observe, until the run ends. The detail is a progress message or an interrupt id.</summary>
+    public async IAsyncEnumerable<(RunChange Change, TaskView Run, string Detail)> WatchAsync(
+        TaskId id,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var (lastProgress, lastInterrupt) = ((string?)null, (string?)null);
+        await foreach (var now in watch.WatchAsync(id, cancellationToken))
+        {
+            var interrupt = now.Status == WorkStatus.InputRequired ? string.Join('-', RunInterrupt.GetAll(now).Select(i => i.Id)) : null;
+            if (lastInterrupt is not null && interrupt != lastInterrupt)
+            {
+                yield return (RunChange.Resumed, now, lastInterrupt);
+            }
+
+            if (now.EndedAt is not null || (interrupt is not null && interrupt != lastInterrupt))
+            {
+                yield return (RunChange.Stopped, now, interrupt ?? "");
+            }
+            else if (interrupt is null && now.Steps.Select(s => s.Progress).LastOrDefault(p => p is not null) is { } progress && progress != lastProgress)
+            {
+                lastProgress = progress;
+                yield return (RunChange.Progressed, now, progress);
+            }
+
+            lastInterrupt = interrupt;
         }
     }
 
@@ -216,32 +191,51 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
 
     private static IEnumerable<(string Event, JsonNode Data)> CreateFinalEvents(TaskView run, ThreadState before, IReadOnlyList<string> modes)
     {
-        if (run.Status != WorkStatus.Completed)
+        if (run.Status is not (WorkStatus.Completed or WorkStatus.InputRequired))
         {
             yield return ("error", ProtocolRunMapper.ToErrorJson(run));
             yield break;
         }
 
-        var replies = ThreadState.GetReply(run) is { } message ? new[] { message } : [];
-        foreach (var mode in modes)
+        var replies = RunEvents.GetReplies(run);
+        if (modes.Contains("messages"))
         {
-            switch (mode)
-            {
-                case "updates":
-                    var update = ThreadState.GetData(run) ?? [];
-                    update["messages"] = ChatMessage.ToJson(replies);
-                    yield return (mode, new JsonObject { [ProtocolRunMapper.ToJson(run)["agent_id"]!.ToString()] = update });
-                    break;
-                case "messages":
-                    yield return ("messages/complete", ChatMessage.ToJson(replies));
-                    break;
-                case "messages-tuple" when replies.Length > 0:
-                    yield return ("messages", new JsonArray(replies[0].ToJson(), new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id) }));
-                    break;
-                case "values":
-                    yield return (mode, before.After(run).ToJson());
-                    break;
-            }
+            yield return ("messages/complete", ChatMessage.ToJson(replies));
+        }
+
+        foreach (var reply in modes.Contains("messages-tuple") ? replies : [])
+        {
+            yield return ("messages", new JsonArray(reply.ToJson(), new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id) }));
+        }
+
+        var isInterrupted = run.Status == WorkStatus.InputRequired;
+        if (modes.Contains("updates") && !isInterrupted)
+        {
+            yield return ("updates", new JsonObject { [ProtocolRunMapper.GetAgentId(run)] = RunReply.CreateUpdate(run) });
+        }
+
+        if (modes.Contains("values"))
+        {
+            yield return ("values", before.GetValuesAfter(run));
+        }
+
+        // RemoteGraph stops reading at this update, so it is the last event.
+        if (modes.Contains("updates") && isInterrupted)
+        {
+            yield return ("updates", new JsonObject { [RunInterrupt.Key] = RunInterrupt.ToJson(run) });
         }
     }
+}
+
+/// <summary>A change of a run that clients can observe.</summary>
+internal enum RunChange
+{
+    /// <summary>The worker sent a progress message.</summary>
+    Progressed,
+
+    /// <summary>The run ended or was interrupted by a question.</summary>
+    Stopped,
+
+    /// <summary>The run is no longer waiting for the questions that interrupted it.</summary>
+    Resumed,
 }

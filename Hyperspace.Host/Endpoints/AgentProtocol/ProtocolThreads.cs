@@ -14,16 +14,9 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="tasks">The peer's tasks.</param>
 internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
 {
-    private const int MaxCopiedCharacters = 128 * 1024;
-
     /// <summary>Creates a thread. Returns the existing thread instead if the id is in use and <c>if_exists</c> is <c>do_nothing</c>.</summary>
     public async Task<JsonNode?> CreateAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        if (body.FindMember("supersteps") is { ValueKind: not JsonValueKind.Null })
-        {
-            throw AgentProtocolException.Invalid("'supersteps' is not supported. Create the thread, then PATCH it with its initial 'messages'.");
-        }
-
         var id = body.FindString("thread_id");
         var thread = id is not null && body.FindString("if_exists") == "do_nothing" ? store.Find(id) : null;
         return await ToJsonAsync(thread ?? store.Create(id, ReadMetadata(body), ThreadState.Empty), cancellationToken);
@@ -39,13 +32,6 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             ChatMessage.ParseList(body.FindMember("messages") ?? body.FindMember("values")?.FindMember("messages")),
             AsObject(body.FindMember("values"))
         );
-        if (body.FindMember("checkpoint") is { ValueKind: not JsonValueKind.Null })
-        {
-            throw AgentProtocolException.Invalid(
-                "'checkpoint' is not supported: a thread always continues from its latest state. Copy the thread to branch it."
-            );
-        }
-
         var state = messages is null && values is null ? null : (await GetStateAsync(GetRequired(id), cancellationToken)).Merge(messages ?? [], values);
         var changed = store.Update(id, (thread, now) =>
         {
@@ -73,13 +59,12 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         return null;
     }
 
-    /// <summary>Creates a copy of a thread. If the messages exceed the size limit, only the newest are copied.</summary>
+    /// <summary>Creates a copy of a thread.</summary>
     public async Task<JsonNode?> CopyAsync(string id, CancellationToken cancellationToken)
     {
         var thread = GetRequired(id);
-        var (state, remaining) = (await GetStateAsync(thread, cancellationToken), MaxCopiedCharacters);
-        var newest = state.Messages.Reverse().TakeWhile(m => (remaining -= m.Text.Length) >= 0).Reverse();
-        return await ToJsonAsync(store.Create(null, (JsonObject)thread.Metadata.DeepClone(), state with { Messages = [.. newest] }), cancellationToken);
+        var state = await GetStateAsync(thread, cancellationToken);
+        return await ToJsonAsync(store.Create(null, (JsonObject)thread.Metadata.DeepClone(), state), cancellationToken);
     }
 
     /// <summary>Returns the threads that match a search request, most recently updated first.</summary>
@@ -90,7 +75,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         var ids = body.FindMember("ids") is { ValueKind: JsonValueKind.Array } filter ? filter.EnumerateArray().Select(i => i.ToString()).ToHashSet() : null;
         var entries = await tasks.ListEntriesAsync(cancellationToken);
         var found = new JsonArray();
-        foreach (var thread in store.All.Where(t => ids?.Contains(t.Id) != false && MatchesFilter(t.Metadata, ReadMetadata(body))))
+        foreach (var thread in store.All.Where(t => ids?.Contains(t.Id) != false && JsonFilter.Matches(t.Metadata, ReadMetadata(body))))
         {
             if (found.Count == limit)
             {
@@ -98,7 +83,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             }
 
             var json = status is null && values is null && offset > 0 ? null : await ToJsonAsync(thread, entries, cancellationToken);
-            if (json is null || ((status is null || json["status"]!.ToString() == status) && MatchesFilter((JsonObject)json["values"]!, values)))
+            if (json is null || ((status is null || json["status"]!.ToString() == status) && JsonFilter.Matches(json["values"], values)))
             {
                 if (offset-- <= 0)
                 {
@@ -110,36 +95,19 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         return found;
     }
 
-    /// <summary>Returns the thread's state after each completed run, newest first.</summary>
+    /// <summary>Returns the thread's state after each completed or interrupted run, newest first.</summary>
     public async Task<JsonNode?> GetHistoryAsync(string id, JsonElement body, CancellationToken cancellationToken)
     {
-        var thread = GetRequired(id);
         var before = body.FindString("before")
             ?? body.FindMember("before")?.FindMember("configurable")?.FindString("checkpoint_id")
             ?? body.FindMember("before")?.FindString("checkpoint_id");
-        var state = thread.State;
-        List<(string Id, DateTimeOffset At, ThreadState State)> all = [(thread.Id, thread.WrittenAt, state)];
-        foreach (var run in await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken))
-        {
-            if (run.Status == WorkStatus.Completed)
-            {
-                state = state.After(run);
-                all.Add((ProtocolRunMapper.ToRunId(run.Id), run.EndedAt!.Value, state));
-            }
-        }
-
-        all.Reverse();
-        var start = before is null ? 0 : all.FindIndex(s => s.Id == before) + 1;
-        return new JsonArray([
-            .. all.Skip(start)
-                .Take(ReadPage(body).Limit)
-                .Select((s, i) => CreateCheckpoint(thread, s, all.Count - start - i - 1, start + i + 1 < all.Count ? all[start + i + 1].Id : null)),
-        ]);
+        var checkpoints = await GetCheckpointsAsync(id, before, cancellationToken);
+        return new JsonArray([.. checkpoints.Skip(before is null ? 0 : 1).Take(ReadPage(body).Limit)]);
     }
 
-    /// <summary>Returns the newest checkpoint in a thread's history.</summary>
-    public async Task<JsonNode?> GetStateAsync(string id, CancellationToken cancellationToken) =>
-        ((JsonArray)(await GetHistoryAsync(id, default, cancellationToken))!)[0]!.DeepClone();
+    /// <summary>Returns a checkpoint in a thread's history, or the newest checkpoint if the checkpoint id is null.</summary>
+    public async Task<JsonNode?> GetCheckpointAsync(string id, string? checkpointId, CancellationToken cancellationToken) =>
+        (await GetCheckpointsAsync(id, checkpointId, cancellationToken)).First();
 
     /// <summary>Returns a thread's current state.</summary>
     public async Task<ThreadState> GetStateAsync(StoredThread thread, CancellationToken cancellationToken) =>
@@ -165,15 +133,12 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     /// <exception cref="AgentProtocolException">No thread has that id.</exception>
     public StoredThread GetRequired(string id) => store.Find(id) ?? throw ThreadStore.CreateNotFoundError(id);
 
-    /// <summary>Returns whether a JSON object contains every property of the filter with an equal value.</summary>
-    public static bool MatchesFilter(JsonObject json, JsonObject? filter) => filter?.All(w => JsonNode.DeepEquals(json[w.Key], w.Value)) != false;
-
     /// <summary>Returns a request's metadata, or an empty object if it has none.</summary>
     public static JsonObject ReadMetadata(JsonElement body) => AsObject(body.FindMember("metadata")) ?? [];
 
     /// <summary>Returns a request's pagination offset and limit.</summary>
     public static (int Offset, int Limit) ReadPage(JsonElement body) =>
-        (Math.Max(0, A2aTaskService.ReadInteger(body, "offset") ?? 0), Math.Clamp(A2aTaskService.ReadInteger(body, "limit") ?? 10, 1, 1000));
+        (A2aTaskService.ReadInteger(body, "offset") ?? 0, A2aTaskService.ReadInteger(body, "limit") ?? 10);
 
     private static JsonObject? AsObject(JsonElement? given) => given is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
 
@@ -182,6 +147,25 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     {
         var prefix = A2aTaskSubmission.GetTaskIdPrefix(thread.Id);
         return entries.Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal) && t.StartedAt >= thread.CreatedAt);
+    }
+
+    // Returns the checkpoints from the given one back to the oldest.
+    private async Task<IEnumerable<JsonObject>> GetCheckpointsAsync(string id, string? newestId, CancellationToken cancellationToken)
+    {
+        var thread = GetRequired(id);
+        List<(string Id, TaskView? Run, ThreadState State)> all = [(thread.Id, null, thread.State)];
+        foreach (var run in await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken))
+        {
+            if (run.Status is WorkStatus.Completed or WorkStatus.InputRequired)
+            {
+                all.Add((ProtocolRunMapper.ToRunId(run.Id), run, all[^1].State.After(run)));
+            }
+        }
+
+        var newest = newestId is null ? all.Count - 1 : all.FindIndex(c => c.Id == newestId);
+        return newest < 0
+            ? throw AgentProtocolException.NotFound($"Checkpoint '{newestId}' not found in thread '{id}'. Read the thread's history to list its checkpoints.")
+            : Enumerable.Range(0, newest + 1).Reverse().Select(step => CreateCheckpoint(thread, all[step], step, step > 0 ? all[step - 1].Id : null));
     }
 
     private async Task<JsonNode?> ToJsonAsync(StoredThread thread, CancellationToken cancellationToken) =>
@@ -201,31 +185,46 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             ["state_updated_at"] = updated.UtcDateTime,
             ["metadata"] = thread.Metadata.DeepClone(),
             ["status"] =
-                runs.Any(run => run.EndedAt is null) ? "busy"
-                : last is null ? "idle"
-                : ProtocolRunMapper.GetStatus(last) switch
-                {
-                    "success" => "idle",
-                    "timeout" => "error",
-                    var status => status,
-                },
+                runs.Any(run => !ProtocolRunMapper.HasStopped(run)) ? "busy"
+                : runs.Any(run => run.Status == WorkStatus.InputRequired) ? "interrupted"
+                : last?.Status == WorkStatus.Failed ? "error"
+                : "idle",
             ["values"] = state.ToJson(),
             ["messages"] = ChatMessage.ToJson(state.Messages),
-            ["interrupts"] = new JsonObject(),
+            ["interrupts"] = new JsonObject(
+                runs.Where(run => run.Questions.Count > 0)
+                    .Select(run => KeyValuePair.Create(ProtocolRunMapper.ToRunId(run.Id), (JsonNode?)RunInterrupt.ToJson(run)))
+            ),
         };
     }
 
-    private static JsonObject CreateCheckpoint(StoredThread thread, (string Id, DateTimeOffset At, ThreadState State) state, int step, string? parent) =>
-        new()
+    private static JsonObject CreateCheckpoint(StoredThread thread, (string Id, TaskView? Run, ThreadState State) state, int step, string? parent)
+    {
+        TaskView[] waiting = state.Run is { Status: WorkStatus.InputRequired } run ? [run] : [];
+        return new()
         {
             ["checkpoint"] = CreateCheckpointReference(thread, state.Id),
             ["parent_checkpoint"] = parent is null ? null : CreateCheckpointReference(thread, parent),
-            ["created_at"] = state.At.UtcDateTime,
+            ["created_at"] = (state.Run is null ? thread.WrittenAt : ProtocolRunMapper.GetUpdatedAt(state.Run)).UtcDateTime,
             ["metadata"] = new JsonObject { ["step"] = step },
             ["values"] = state.State.ToJson(),
             ["messages"] = ChatMessage.ToJson(state.State.Messages),
-            ["next"] = new JsonArray(),
-            ["tasks"] = new JsonArray(),
+            ["next"] = new JsonArray([.. waiting.Select(r => JsonValue.Create(ProtocolRunMapper.GetAgentId(r)))]),
+            ["tasks"] = new JsonArray([.. waiting.Select(CreatePendingTask)]),
+            ["interrupts"] = waiting is [var interrupted] ? RunInterrupt.ToJson(interrupted) : new JsonArray(),
+        };
+    }
+
+    // The Python client requires the null fields.
+    private static JsonObject CreatePendingTask(TaskView run) =>
+        new()
+        {
+            ["id"] = ProtocolRunMapper.ToRunId(run.Id),
+            ["name"] = ProtocolRunMapper.GetAgentId(run),
+            ["interrupts"] = RunInterrupt.ToJson(run),
+            ["error"] = null,
+            ["checkpoint"] = null,
+            ["state"] = null,
         };
 
     private static JsonObject CreateCheckpointReference(StoredThread thread, string id) =>

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts.Tasks;
-using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
@@ -11,9 +10,10 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// </summary>
 internal static class RunEvents
 {
-    // A sequence number is a timestamp in milliseconds plus an index within that millisecond. End events sort after start events.
+    // A sequence number is a timestamp in milliseconds plus an index within that millisecond. Start events sort before interrupt and end events.
     private const long SequencesPerMillisecond = 1000;
-    private const int FirstEndEventIndex = 100;
+    private const int FirstInterruptEventIndex = 10;
+    private const int FirstEndEventIndex = 200;
 
     /// <summary>Creates the events for the start of a run.</summary>
     /// <param name="run">The run.</param>
@@ -21,13 +21,17 @@ internal static class RunEvents
     public static IEnumerable<ThreadEvent> CreateStartEvents(TaskView run, ThreadState before)
     {
         List<(string, JsonObject)> events = [("lifecycle", CreateLifecycleData(run, "started"))];
-        if (run.EndedAt is null)
+        if (!ProtocolRunMapper.HasStopped(run))
         {
             events.Add(("values", before.WithInput(run).ToJson()));
         }
 
-        return AssignSequences(run, run.StartedAt, 0, events);
+        return AssignSequences(run.Id.Value, run.StartedAt, 0, events);
     }
+
+    /// <summary>Creates the event for a run that continues after an interrupt.</summary>
+    public static ThreadEvent CreateResumeEvent(TaskView run, string interruptId, DateTimeOffset now) =>
+        new("lifecycle", CreateLifecycleData(run, "running"), $"{run.Id}{interruptId}-resumed", null, now);
 
     /// <summary>Creates the event for a worker's progress message.</summary>
     public static ThreadEvent CreateProgressEvent(TaskView run, string progress, DateTimeOffset now)
@@ -36,40 +40,38 @@ internal static class RunEvents
         return new ThreadEvent("custom", new JsonObject { ["name"] = ThreadEvent.Progress, ["payload"] = progress }, $"{run.Id}-{id}", null, now);
     }
 
-    /// <summary>Creates the events for the end of a run, including its result.</summary>
-    /// <param name="run">The run, which has ended.</param>
+    /// <summary>Creates the events for the end of a run, including its result, or for an interruption, including the questions.</summary>
+    /// <param name="run">The run, which has ended or is waiting for an answer.</param>
+    /// <param name="interruptId">Distinguishes the run's interruptions. Empty if the run has ended.</param>
     /// <param name="before">The thread's state before the run.</param>
-    public static IEnumerable<ThreadEvent> CreateEndEvents(TaskView run, ThreadState before)
+    public static IEnumerable<ThreadEvent> CreateStopEvents(TaskView run, string interruptId, ThreadState before)
     {
-        List<(string, JsonObject)> events = [];
-        if (ThreadState.GetReply(run) is { } reply)
+        List<(string, JsonObject)> events = [.. GetReplies(run).SelectMany(CreateMessageEvents).Select(data => ("messages", data))];
+        if (run.Status == WorkStatus.Completed)
         {
-            events.AddRange(CreateMessageEvents(reply).Select(data => ("messages", data)));
-            var update = ThreadState.GetData(run) ?? [];
-            update["messages"] = ChatMessage.ToJson([reply]);
-            events.Add(("updates", new JsonObject { ["node"] = GetAgentId(run), ["values"] = update }));
+            events.Add(("updates", new JsonObject { ["node"] = ProtocolRunMapper.GetAgentId(run), ["values"] = RunReply.CreateUpdate(run) }));
         }
 
         events.Add(("values", before.After(run).ToJson()));
-        if (A2aTaskMapper.GetInputRequest(run) is { } question)
+        foreach (var interrupt in RunInterrupt.GetAll(run))
         {
-            var id = ProtocolRunMapper.ToRunId(run.Id);
-            events.Add(
-                (
-                    "input.requested",
-                    new JsonObject
-                    {
-                        ["interruptId"] = id,
-                        ["interrupt_id"] = id,
-                        ["payload"] = question.Text,
-                    }
-                )
-            );
+            var requested = new JsonObject
+            {
+                ["interruptId"] = interrupt.Id,
+                ["interrupt_id"] = interrupt.Id,
+                ["payload"] = interrupt.GetValue(),
+            };
+            events.Add(("input.requested", requested));
         }
 
         events.Add(("lifecycle", CreateLifecycleData(run, GetStatus(run))));
-        return AssignSequences(run, run.EndedAt!.Value, FirstEndEventIndex, events);
+        var first = run.EndedAt is null ? FirstInterruptEventIndex : FirstEndEventIndex;
+        return AssignSequences(run.Id.Value + interruptId, ProtocolRunMapper.GetUpdatedAt(run), first, events);
     }
+
+    /// <summary>Returns the assistant messages with which a run stopped: its reply or its questions.</summary>
+    public static IReadOnlyList<ChatMessage> GetReplies(TaskView run) =>
+        RunReply.Create(run) is { } reply ? [reply] : [.. RunInterrupt.GetAll(run).Select(interrupt => interrupt.ToMessage())];
 
     /// <summary>Returns the highest sequence number that an event of the run can have, or null if the run is still active.</summary>
     public static long? GetLastSequence(TaskView run) => run.EndedAt is { } end ? GetSequence(end, (int)SequencesPerMillisecond - 1) : null;
@@ -84,16 +86,13 @@ internal static class RunEvents
             _ => "failed",
         };
 
-    /// <summary>Returns the id of the agent that the run was sent to.</summary>
-    public static string GetAgentId(TaskView run) => ProtocolRunMapper.ToJson(run)["agent_id"]!.ToString();
-
     private static JsonObject CreateLifecycleData(TaskView run, string status)
     {
         var json = new JsonObject
         {
             ["event"] = status,
-            ["graphName"] = GetAgentId(run),
-            ["graph_name"] = GetAgentId(run),
+            ["graphName"] = ProtocolRunMapper.GetAgentId(run),
+            ["graph_name"] = ProtocolRunMapper.GetAgentId(run),
         };
         if (status == "failed")
         {
@@ -103,40 +102,46 @@ internal static class RunEvents
         return json;
     }
 
-    // The whole reply is sent as a single delta.
-    private static IEnumerable<JsonObject> CreateMessageEvents(ChatMessage reply) =>
-        [
-            new()
+    // Each text is sent as a single delta. Clients read a file from the event that starts its block.
+    private static IEnumerable<JsonObject> CreateMessageEvents(ChatMessage reply)
+    {
+        yield return new()
+        {
+            ["event"] = "message-start",
+            ["role"] = "ai",
+            ["id"] = reply.Id,
+        };
+        foreach (var (index, block) in (reply.GetBlocks() ?? [CreateTextBlock("text", reply.Text)]).Index())
+        {
+            var type = block!["type"]!.ToString();
+            yield return CreateBlockEvent("start", index, "content", type == "text" ? CreateTextBlock(type, "") : block.DeepClone());
+            if (type == "text")
             {
-                ["event"] = "message-start",
-                ["role"] = "ai",
-                ["id"] = reply.Id,
-            },
-            new()
-            {
-                ["event"] = "content-block-start",
-                ["index"] = 0,
-                ["content"] = CreateTextBlock("text", ""),
-            },
-            new()
-            {
-                ["event"] = "content-block-delta",
-                ["index"] = 0,
-                ["delta"] = CreateTextBlock("text-delta", reply.Text),
-            },
-            new()
-            {
-                ["event"] = "content-block-finish",
-                ["index"] = 0,
-                ["content"] = CreateTextBlock("text", reply.Text),
-            },
-            new() { ["event"] = "message-finish" },
-        ];
+                yield return CreateBlockEvent("delta", index, "delta", CreateTextBlock("text-delta", block["text"]!.ToString()));
+            }
+
+            yield return CreateBlockEvent("finish", index, "content", block.DeepClone());
+        }
+
+        yield return new() { ["event"] = "message-finish" };
+    }
+
+    private static JsonObject CreateBlockEvent(string phase, int index, string name, JsonNode value) =>
+        new()
+        {
+            ["event"] = $"content-block-{phase}",
+            ["index"] = index,
+            [name] = value,
+        };
 
     private static JsonObject CreateTextBlock(string type, string text) => new() { ["type"] = type, ["text"] = text };
 
-    private static IEnumerable<ThreadEvent> AssignSequences(TaskView run, DateTimeOffset at, int first, IEnumerable<(string Method, JsonObject Data)> events) =>
-        events.Select((e, i) => new ThreadEvent(e.Method, e.Data, $"{run.Id}-{first + i}", GetSequence(at, first + i), at));
+    private static IEnumerable<ThreadEvent> AssignSequences(
+        string prefix,
+        DateTimeOffset at,
+        int first,
+        IEnumerable<(string Method, JsonObject Data)> events
+    ) => events.Select((e, i) => new ThreadEvent(e.Method, e.Data, $"{prefix}-{first + i}", GetSequence(at, first + i), at));
 
     private static long GetSequence(DateTimeOffset at, int index) => (at.ToUnixTimeMilliseconds() * SequencesPerMillisecond) + index;
 }

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.A2a;
@@ -8,30 +8,21 @@ using Hyperspace.Host.Endpoints.A2a;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// An Agent Protocol client's request to start a run. The request creates the same kind of task that an A2A message with this content would create.
+/// An Agent Protocol client's request to start or resume a run. A new run is the same kind of task that an A2A message with this content would create.
 /// </summary>
 /// <param name="AgentId">The target agent: <see cref="DefaultAgentId"/>, a task type, or a specific agent as PEER/NAME.</param>
-/// <param name="Messages">The input messages.</param>
+/// <param name="Messages">The input messages. Clients such as RemoteGraph also resend the thread's earlier messages.</param>
 /// <param name="Data">Additional input data, or null if there is none.</param>
 /// <param name="Metadata">The client-defined metadata.</param>
-/// <param name="StreamModes">The stream modes that the client requested.</param>
-internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Messages, JsonNode? Data, JsonObject Metadata, IReadOnlyList<string> StreamModes)
+/// <param name="Resume">The value of <c>command.resume</c>, or null if the request has no command.</param>
+internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Messages, JsonNode? Data, JsonObject Metadata, JsonNode? Resume)
 {
     /// <summary>The id of the default agent, which routes a run to the best-matching agent.</summary>
     public const string DefaultAgentId = "hyperspace";
 
     private const int MaxHistoryCharacters = 128 * 1024;
     private static readonly string[] SupportedStreamModes = ["values", "updates", "messages", "messages-tuple", "custom"];
-    private static readonly string[] UnsupportedFields =
-    [
-        "command",
-        "checkpoint",
-        "checkpoint_id",
-        "interrupt_before",
-        "interrupt_after",
-        "after_seconds",
-        "webhook",
-    ];
+    private static readonly string[] WorkerFields = ["name", "tool_calls", "tool_call_id"];
 
     /// <summary>The tool id of the target agent, or null if the request does not name a specific agent.</summary>
     public ToolId? Agent => AgentId.Contains('/', StringComparison.Ordinal) ? new ToolId(AgentId) : null;
@@ -40,68 +31,88 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     /// <exception cref="AgentProtocolException">The request is invalid.</exception>
     public static RunRequest Parse(JsonElement body)
     {
-        if (Array.Find(UnsupportedFields, name => body.FindMember(name) is { ValueKind: not JsonValueKind.Null }) is { } unknown)
+        var (input, command) = (body.FindMember("input"), body.FindMember("command") is { ValueKind: JsonValueKind.Object } given ? given : (JsonElement?)null);
+        if (command is null && input?.FindString("lg_name") == "Command")
         {
-            throw AgentProtocolException.Invalid($"'{unknown}' is not supported for runs. Remove it from the request.");
+            // RemoteGraph.streamEvents sends a command as the input.
+            ProtocolFields.Command.Validate(input.Value, "input");
+            (input, command) = (null, input);
         }
 
-        var input = body.FindMember("input");
-        var messages = ChatMessage.ParseList(body.FindMember("messages")) ?? ChatMessage.ParseList(input?.FindMember("messages")) ?? [];
+        IReadOnlyList<ChatMessage> messages =
+        [
+            .. ChatMessage.ParseList(body.FindMember("messages")) ?? [],
+            .. ChatMessage.ParseList(input?.FindMember("messages")) ?? [],
+        ];
         JsonNode? data = null;
         if (input is { ValueKind: JsonValueKind.String } text)
         {
             messages = [.. messages, new ChatMessage(Guid.NewGuid().ToString(), "user", text.GetString()!)];
         }
-        else if (input is { ValueKind: not JsonValueKind.Null } given)
+        else if (input is not null)
         {
-            data = JsonSerializer.SerializeToNode(given);
+            data = JsonSerializer.SerializeToNode(input);
             (data as JsonObject)?.Remove("messages");
             data = data is JsonObject { Count: 0 } ? null : data;
         }
 
-        return messages.All(m => m.Text.Length == 0) && data is null
-            ? throw AgentProtocolException.Invalid(
-                "The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}."
-            )
-            : new RunRequest(
-                (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } agent ? agent : DefaultAgentId,
-                messages,
-                data,
-                body.FindMember("metadata") is { ValueKind: JsonValueKind.Object } metadata ? JsonObject.Create(metadata)! : [],
-                ParseStreamModes(body.FindMember("stream_mode"))
-            );
+        var resume = JsonSerializer.SerializeToNode(command?.FindMember("resume"));
+        var hasInput = messages.Any(m => m.Text.Length > 0) || data is not null;
+        var error = (command, resume, hasInput) switch
+        {
+            (null, _, false) => "The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.",
+            (not null, null, _) => "'command.resume' is required. Set it to the answer to the thread's interrupt.",
+            (not null, _, true) => "A run cannot have both 'command' and 'input'. Put the answer in 'command.resume'.",
+            _ => null,
+        };
+        var agent = (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } id ? id : DefaultAgentId;
+        return error is null ? new RunRequest(agent, messages, data, ReadMetadata(body), resume) : throw AgentProtocolException.Invalid(error);
     }
 
     /// <summary>Parses the requested stream modes. Defaults to "values".</summary>
     /// <exception cref="AgentProtocolException">A stream mode is unknown.</exception>
     public static IReadOnlyList<string> ParseStreamModes(JsonElement? given)
     {
-        string[] modes = given is { ValueKind: JsonValueKind.String } one ? [one.GetString()!] : [.. given.EnumerateItems().Select(m => m.ToString())];
+        string[] modes = given switch
+        {
+            null or { ValueKind: JsonValueKind.Null } => [],
+            { ValueKind: JsonValueKind.Array } => [.. given.EnumerateItems().Select(m => m.ToString()).Distinct()],
+            { } one => [one.ToString()],
+        };
         return Array.Find(modes, m => !SupportedStreamModes.Contains(m)) is { } unknown
                 ? throw AgentProtocolException.Invalid($"Unknown stream_mode '{unknown}'. Supported modes: {string.Join(", ", SupportedStreamModes)}.")
             : modes.Length == 0 ? [SupportedStreamModes[0]]
             : modes;
     }
 
+    /// <summary>Returns the input messages that a thread does not have yet, or has with another text.</summary>
+    public IReadOnlyList<ChatMessage> GetNewMessages(ThreadState state) =>
+        [.. Messages.Where(message => state.Messages.Find(m => m.Id == message.Id)?.Text != message.Text)];
+
+    /// <summary>Returns the input as the answer to a question: its text, its data, or an object with both. Returns null if the input has nothing new.</summary>
+    public JsonNode? ToAnswer(ThreadState state) =>
+        (JoinTexts(GetNewMessages(state)), Data?.DeepClone()) switch
+        {
+            ("", var data) => data,
+            (var text, null) => text,
+            var (text, data) => new JsonObject { ["text"] = text, ["data"] = data },
+        };
+
     /// <summary>Converts the run request to a task submission.</summary>
     /// <param name="threadId">The thread id, which is used as the A2A context id.</param>
-    /// <param name="earlier">The thread's existing messages.</param>
-    /// <param name="awaitingInput">The task whose input request this run responds to, or null if there is none.</param>
-    public A2aTaskSubmission ToTask(string threadId, IReadOnlyList<ChatMessage> earlier, TaskView? awaitingInput)
+    /// <param name="state">The thread's state before the run.</param>
+    public A2aTaskSubmission ToTask(string threadId, ThreadState state)
     {
-        var parts = new JsonArray([
-            .. Messages.Select(m => new JsonObject
-            {
-                ["text"] = m.Text,
-                ["metadata"] = new JsonObject { ["id"] = m.Id, ["role"] = m.Role },
-            }),
-        ]);
+        // An input without new messages repeats the last request.
+        var added = GetNewMessages(state) is { Count: > 0 } fresh ? fresh : Messages.TakeLast(1).ToList();
+        var text = Agent is null ? string.Join('\n', added.Select(m => m.Text)) : JoinTexts(added);
+        var parts = new JsonArray(new JsonObject { ["text"] = text.Length == 0 && Data is null ? Messages.Last(m => m.Text.Length > 0).Text : text });
         if (Data is not null)
         {
             parts.Add((JsonNode)new JsonObject { ["data"] = Data.DeepClone() });
         }
 
-        var metadata = new JsonObject { ["agentId"] = AgentId, ["run"] = Metadata.DeepClone() };
+        var metadata = new JsonObject();
         if (Metadata["budget"] is { } budget)
         {
             metadata["budget"] = budget.DeepClone();
@@ -120,23 +131,83 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             ["parts"] = parts,
             ["metadata"] = metadata,
         };
-        var sent = A2aTaskSubmission.Parse(JsonSerializer.SerializeToElement(new JsonObject { ["message"] = message }), Agent, awaitingInput);
+        var sent = A2aTaskSubmission.Parse(JsonSerializer.SerializeToElement(new JsonObject { ["message"] = message }), Agent);
 
-        // A named agent, or an agent that requested input, tracks the conversation by its id and needs no history.
-        return Agent is null && awaitingInput is null && earlier.Count + Messages.Count > 1
-            ? sent with
+        // The thread already has its replies, which may contain large files. Only a new text replaces a reply.
+        var changed = Messages.Where(m => added.Contains(m) || (!state.Messages.Contains(m) && !ProtocolRunMapper.IsTaskId(m.Id)));
+        var context = (JsonObject)StrictJson.ParseNode(sent.Request.Context!)!;
+        context[ProtocolRunMapper.ContextName] = new JsonObject
+        {
+            ["agentId"] = AgentId,
+            ["run"] = Metadata.DeepClone(),
+            ["messages"] = ChatMessage.ToJson(changed),
+        };
+
+        // A named agent tracks the conversation by its id and needs no history.
+        var conversation = state.Merge(Messages, null).Messages;
+        var needsMessages = Agent is null && (conversation.Count > 1 || added.Any(m => m.GetBlocks() is not null));
+        return sent with
+        {
+            Request = sent.Request with
             {
-                Request = sent.Request with { Input = WithHistory(earlier) },
-            }
-            : sent;
+                Input = needsMessages ? WithHistory(conversation, added) : sent.Request.Input,
+                Context = context.ToJsonString(JsonText.Plain),
+            },
+        };
     }
 
-    private string WithHistory(IReadOnlyList<ChatMessage> earlier)
+    // As on a LangGraph server, the configuration's labels become part of the run's metadata.
+    private static JsonObject ReadMetadata(JsonElement body)
     {
-        var (all, remaining) = (new List<ChatMessage>(Messages), MaxHistoryCharacters);
-        foreach (var message in earlier.Reverse().TakeWhile(m => (remaining -= m.Text.Length) >= 0))
+        var config = body.FindMember("config") ?? default;
+        var metadata = ProtocolThreads.ReadMetadata(body);
+        foreach (var (name, value) in ProtocolThreads.ReadMetadata(config))
         {
-            all.Insert(0, message);
+            metadata.TryAdd(name, value?.DeepClone());
+        }
+
+        if (config.FindMember("tags").EnumerateItems().Any())
+        {
+            metadata.TryAdd("tags", JsonSerializer.SerializeToNode(config.FindMember("tags")));
+        }
+
+        return metadata;
+    }
+
+    private static string JoinTexts(IReadOnlyList<ChatMessage> messages) =>
+        messages.Any(m => m.Role != "assistant" && m.GetBlocks() is not null)
+            ? throw AgentProtocolException.Invalid("A message to a named agent, or an answer, can contain only text. Put the file's URL in the text.")
+            : string.Join('\n', messages.Select(m => m.Text));
+
+    private static JsonObject ToWorkerJson(ChatMessage message, bool includesBlocks)
+    {
+        var (json, all) = (new JsonObject { ["role"] = message.Role, ["content"] = message.Text }, message.ToJson());
+        if (includesBlocks && message.GetBlocks() is { } blocks)
+        {
+            json["content"] = blocks.DeepClone();
+        }
+
+        foreach (var name in WorkerFields.Where(name => all[name] is not (null or JsonArray { Count: 0 })))
+        {
+            json[name] = all[name]!.DeepClone();
+        }
+
+        return json;
+    }
+
+    // New messages are sent whole. Earlier messages are sent newest first while they fit, and without their files if only the text fits.
+    private string WithHistory(IEnumerable<ChatMessage> conversation, IReadOnlyList<ChatMessage> added)
+    {
+        var (all, remaining) = (new JsonArray(), MaxHistoryCharacters);
+        foreach (var message in conversation.Reverse())
+        {
+            var (isNew, size) = (added.Contains(message), message.Text.Length + (message.Fields?.Length ?? 0));
+            var isWhole = isNew || size <= remaining;
+            remaining -= isWhole ? size : message.Text.Length;
+            if (isNew || remaining >= 0)
+            {
+                all.Insert(0, ToWorkerJson(message, isWhole));
+            }
         }
 
         var input = Data as JsonObject is { } data ? (JsonObject)data.DeepClone() : [];
@@ -145,7 +216,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             input["data"] = Data.DeepClone();
         }
 
-        input["messages"] = new JsonArray([.. all.Select(m => new JsonObject { ["role"] = m.Role, ["content"] = m.Text })]);
+        input["messages"] = all;
         return input.ToJsonString(JsonText.Plain);
     }
 }

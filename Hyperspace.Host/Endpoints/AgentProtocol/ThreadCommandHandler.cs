@@ -2,14 +2,14 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>Handles the commands, such as <c>run.start</c>, that streaming clients send to an Agent Protocol thread.</summary>
 /// <param name="threads">The thread operations.</param>
 /// <param name="runs">The run operations.</param>
-internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns runs)
+/// <param name="starter">The operation that starts or resumes a run.</param>
+internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns runs, RunStarter starter)
 {
     /// <summary>Executes a command. A rejected command returns the protocol's error response instead of throwing.</summary>
     public async Task<JsonNode?> ExecuteAsync(string threadId, JsonElement command, CancellationToken cancellationToken)
@@ -23,7 +23,7 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
                 "input.respond" => await RespondAsync(threadId, parameters, cancellationToken),
                 "state.get" => await GetStateAsync(threadId, parameters, cancellationToken),
                 "state.listCheckpoints" => await ListCheckpointsAsync(threadId, parameters, cancellationToken),
-                "agent.getTree" => await GetTreeAsync(threadId, cancellationToken),
+                "agent.getTree" => await GetTreeAsync(threadId, parameters, cancellationToken),
                 _ => null,
             };
             return result is not null
@@ -67,11 +67,7 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
 
     private async Task<JsonObject> StartAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
     {
-        if (parameters.FindMember("config")?.FindMember("configurable")?.FindString("checkpoint_id") is not null)
-        {
-            throw AgentProtocolException.Invalid(GetUnsupportedReason("state.fork")!);
-        }
-
+        ProtocolFields.StartCommand.Validate(parameters, "params");
         var run = new JsonObject { ["if_not_exists"] = "create" };
         foreach (
             var (name, other) in new[]
@@ -80,6 +76,7 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
                 ("multitask_strategy", "multitaskStrategy"),
                 ("input", "input"),
                 ("metadata", "metadata"),
+                ("config", "config"),
             }
         )
         {
@@ -89,40 +86,37 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
         return await StartRunAsync(threadId, run, cancellationToken);
     }
 
-    // Only a thread's last run can have a pending input request.
     private async Task<JsonObject> RespondAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
     {
-        List<JsonElement> responses = parameters.FindMember("responses") is null ? [parameters] : [.. parameters.FindMember("responses").EnumerateItems()];
-        if (responses is not [var response] || parameters.FindMember("goto") is not null || parameters.FindMember("update") is not null)
+        ProtocolFields.RespondCommand.Validate(parameters, "params");
+        var open = await threads.GetLastRunAsync(threadId, cancellationToken) is { } last ? RunInterrupt.GetAll(last) : [];
+        var (responses, answers) = (parameters.FindMember("responses").EnumerateItems().ToList(), new JsonObject());
+        responses.ForEach(response => ProtocolFields.Response.Validate(response, "params.responses"));
+        foreach (var response in responses.DefaultIfEmpty(parameters))
         {
-            throw AgentProtocolException.Invalid("input.respond accepts exactly one 'response'. 'update' and 'goto' are not supported.");
+            var id = response.FindString("interrupt_id") ?? response.FindString("interruptId");
+            answers[open.FirstOrDefault(i => i.Id == id)?.Id ?? throw RunInterrupt.CreateNotFoundError(id)] = Copy(response.FindMember("response"));
         }
 
-        var interruptId = response.FindString("interrupt_id") ?? response.FindString("interruptId");
-        var last = await threads.GetLastRunAsync(threadId, cancellationToken);
-        return last is not null && A2aTaskMapper.GetInputRequest(last) is not null && ProtocolRunMapper.ToRunId(last.Id) == interruptId
-            ? await StartRunAsync(
-                threadId,
-                new JsonObject
-                {
-                    ["assistant_id"] = RunEvents.GetAgentId(last),
-                    ["input"] = Copy(response.FindMember("response")),
-                    ["metadata"] = Copy(parameters.FindMember("metadata")),
-                },
-                cancellationToken
-            )
-            : throw AgentProtocolException.Invalid($"This thread has no pending input request with the id '{interruptId}'.");
+        var run = new JsonObject
+        {
+            ["command"] = new JsonObject { ["resume"] = answers },
+            ["metadata"] = Copy(parameters.FindMember("metadata")),
+            ["config"] = Copy(parameters.FindMember("config")),
+        };
+        return await StartRunAsync(threadId, run, cancellationToken);
     }
 
     private async Task<JsonObject> StartRunAsync(string threadId, JsonObject run, CancellationToken cancellationToken)
     {
-        var id = ProtocolRunMapper.ToRunId((await runs.StartAsync(threadId, JsonSerializer.SerializeToElement(run), cancellationToken)).Id);
+        var id = ProtocolRunMapper.ToRunId((await starter.StartAsync(threadId, JsonSerializer.SerializeToElement(run), cancellationToken)).Id);
         return new JsonObject { ["runId"] = id, ["run_id"] = id };
     }
 
     private async Task<JsonObject> GetStateAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
     {
-        var state = (await threads.GetStateAsync(threadId, cancellationToken))!;
+        ProtocolFields.StateCommand.Validate(parameters, "params");
+        var state = (await threads.GetCheckpointAsync(threadId, null, cancellationToken))!;
         var values = (JsonObject)state["values"]!.DeepClone();
         if (parameters.FindMember("keys") is { ValueKind: JsonValueKind.Array } keys)
         {
@@ -140,8 +134,10 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
         };
     }
 
-    private async Task<JsonObject> ListCheckpointsAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken) =>
-        new()
+    private async Task<JsonObject> ListCheckpointsAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
+    {
+        ProtocolFields.CheckpointsCommand.Validate(parameters, "params");
+        return new()
         {
             ["checkpoints"] = new JsonArray([
                 .. ((JsonArray)(await threads.GetHistoryAsync(threadId, parameters, cancellationToken))!).Select(state => new JsonObject
@@ -152,18 +148,22 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
                 }),
             ]),
         };
+    }
 
-    private async Task<JsonObject> GetTreeAsync(string threadId, CancellationToken cancellationToken)
+    private async Task<JsonObject> GetTreeAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
     {
-        var last = await threads.GetLastRunAsync(threadId, cancellationToken) ?? throw AgentProtocolException.NotFound("This thread has no runs yet.");
+        ProtocolFields.TreeCommand.Validate(parameters, "params");
+        var run = (parameters.FindString("run_id") ?? parameters.FindString("runId")) is { } id
+            ? await runs.GetAsync(threadId, id, cancellationToken)
+            : await threads.GetLastRunAsync(threadId, cancellationToken) ?? throw AgentProtocolException.NotFound("This thread has no runs yet.");
         return new JsonObject
         {
             ["tree"] = new JsonObject
             {
                 ["namespace"] = new JsonArray(),
-                ["status"] = RunEvents.GetStatus(last),
-                ["graphName"] = RunEvents.GetAgentId(last),
-                ["graph_name"] = RunEvents.GetAgentId(last),
+                ["status"] = RunEvents.GetStatus(run),
+                ["graphName"] = ProtocolRunMapper.GetAgentId(run),
+                ["graph_name"] = ProtocolRunMapper.GetAgentId(run),
             },
         };
     }

@@ -60,14 +60,17 @@ internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, lo
 /// <param name="Since">The sequence number after which events are included, or null to start with all events of the latest run.</param>
 internal sealed record EventFilter(IReadOnlyList<string> Channels, bool IncludesRoot, long? Since)
 {
+    // Clients subscribe to "tools", "checkpoints" and "tasks" by default. A run has no events of those kinds.
+    private static readonly string[] KnownChannels = ["lifecycle", "messages", "updates", "values", "input", "custom", "tools", "checkpoints", "tasks"];
+
     /// <summary>Parses a filter from a request body.</summary>
-    /// <exception cref="AgentProtocolException">The request specifies no channel.</exception>
+    /// <exception cref="AgentProtocolException">The request specifies no channel or an unknown channel.</exception>
     public static EventFilter Parse(JsonElement body)
     {
         var channels = body.FindMember("channels").EnumerateItems().Select(c => c.ToString()).ToList();
         var namespaces = body.FindMember("namespaces").EnumerateItems().ToList();
-        return channels.Count == 0
-            ? throw AgentProtocolException.Invalid("'channels' must list at least one channel, for example [\"messages\",\"values\",\"lifecycle\"].")
+        return channels.Count == 0 || channels.Any(c => !KnownChannels.Contains(c) && !c.StartsWith("custom:", StringComparison.Ordinal))
+            ? throw AgentProtocolException.Invalid($"'channels' must list one or more of these channels: {string.Join(", ", KnownChannels)}.")
             : new EventFilter(
                 channels,
                 namespaces.Count == 0 || namespaces.Any(n => n is { ValueKind: JsonValueKind.Array } && n.GetArrayLength() == 0),

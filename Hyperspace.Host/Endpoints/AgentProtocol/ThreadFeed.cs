@@ -8,18 +8,17 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <summary>Streams a thread's events across consecutive runs, regardless of which API started each run.</summary>
 /// <param name="store">The thread store.</param>
 /// <param name="threads">The thread operations, which provide a thread's runs.</param>
-/// <param name="runs">The run operations, which provide a thread's state before a run.</param>
+/// <param name="runs">The run operations, which report a run's changes.</param>
 /// <param name="tasks">The peer's tasks.</param>
-/// <param name="watch">The watcher that reports task changes.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, ProtocolRuns runs, A2aTaskService tasks, TaskStateWatcher watch, TimeProvider time)
+internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, ProtocolRuns runs, A2aTaskService tasks, TimeProvider time)
 {
     /// <summary>Yields the events of a thread's runs in the same format as the stream of a single run.</summary>
     public async IAsyncEnumerable<(string Event, JsonNode Data)> StreamRunsAsync(string threadId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var run in WatchRunsAsync(threadId, null, cancellationToken))
         {
-            await foreach (var evt in runs.StreamAsync(run, RunRequest.ParseStreamModes(null), cancellationToken))
+            await foreach (var evt in runs.StreamAsync(run, RunRequest.ParseStreamModes(null), endsAtInterrupt: false, cancellationToken))
             {
                 yield return evt;
             }
@@ -52,20 +51,17 @@ internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, Pro
                 yield return evt;
             }
 
-            string? lastProgress = null;
-            await foreach (var now in watch.WatchAsync(run.Id, cancellationToken))
+            await foreach (var (change, now, detail) in runs.WatchAsync(run.Id, cancellationToken))
             {
-                if (now.EndedAt is not null)
+                var events = change switch
                 {
-                    foreach (var evt in RunEvents.CreateEndEvents(now, before))
-                    {
-                        yield return evt;
-                    }
-                }
-                else if (now.Steps.Select(s => s.Progress).LastOrDefault(p => p is not null) is { } progress && progress != lastProgress)
+                    RunChange.Stopped => RunEvents.CreateStopEvents(now, detail, await runs.GetStateBeforeAsync(now, cancellationToken)),
+                    RunChange.Resumed => [RunEvents.CreateResumeEvent(now, detail, time.GetUtcNow())],
+                    _ => [RunEvents.CreateProgressEvent(now, detail, time.GetUtcNow())],
+                };
+                foreach (var evt in events)
                 {
-                    lastProgress = progress;
-                    yield return RunEvents.CreateProgressEvent(now, progress, time.GetUtcNow());
+                    yield return evt;
                 }
             }
         }

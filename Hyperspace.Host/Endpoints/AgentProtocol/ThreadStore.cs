@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
@@ -17,6 +18,7 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="WrittenAt">The time when a client last wrote the thread's state. That state includes all runs that ended earlier.</param>
 /// <param name="Messages">The thread's messages as of the last client write.</param>
 /// <param name="Values">The thread's values as of the last client write.</param>
+/// <param name="Answers">The answered questions of the thread's runs, oldest first, or null if there are none.</param>
 internal sealed record StoredThread(
     string Id,
     DateTimeOffset CreatedAt,
@@ -24,11 +26,13 @@ internal sealed record StoredThread(
     JsonObject Metadata,
     DateTimeOffset WrittenAt,
     IReadOnlyList<ChatMessage> Messages,
-    IReadOnlyDictionary<string, string> Values
+    IReadOnlyDictionary<string, string> Values,
+    IReadOnlyList<ThreadAnswer>? Answers = null
 )
 {
     /// <summary>The thread's messages and data as a client last wrote them.</summary>
-    public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values));
+    [JsonIgnore]
+    public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values), Answers ?? []);
 }
 
 /// <summary>Stores Agent Protocol threads in the data directory, one file per thread.</summary>
@@ -167,6 +171,13 @@ internal sealed partial class ThreadStore
     private StoredThread Save(StoredThread thread)
     {
         var bytes = JsonSerializer.SerializeToUtf8Bytes(thread);
+        while (bytes.Length > ThreadLimits.MaxThreadBytes && thread.Answers is { Count: > 1 } answers)
+        {
+            // Evict the oldest answers, so that a long conversation can still be answered.
+            thread = thread with { Answers = [.. answers.Skip(answers.Count / 2)] };
+            bytes = JsonSerializer.SerializeToUtf8Bytes(thread);
+        }
+
         if (bytes.Length > ThreadLimits.MaxThreadBytes)
         {
             throw AgentProtocolException.Invalid(

@@ -1,5 +1,6 @@
 // Calls a peer with the LangGraph client. Prints one line of JSON.
 // Usage: node client.mjs URL TOKEN AGENT
+import { setTimeout as delay } from 'node:timers/promises'
 import { Client } from '@langchain/langgraph-sdk'
 
 const [apiUrl, token, agent] = process.argv.slice(2)
@@ -50,4 +51,14 @@ seen.found = (await client.store.searchItems(['users', 'ada'])).items.map((item)
 seen.asked = (await client.store.searchItems(['users'], { query: 'red' })).items.map((item) => item.namespace[1])
 await client.store.deleteItem(['users', 'ada'], 'likes')
 seen.namespaces = (await client.store.listNamespaces({ prefix: ['users'] })).namespaces
+
+await Promise.all([1, 2, 3, 4, 5, 6, 7, 8].map((n) => client.store.putItem(['race'], 'key', { n })))
+seen.raced = (await client.store.searchItems(['race'])).items.length
+const keysOf = async (options) => (await client.store.searchItems(['scores'], options)).items.map((item) => item.key)
+for (const [key, score] of [['a', 2], ['b', 9], ['c', 10]]) await client.store.putItem(['scores', key], key, { score }, { ttl: 600 })
+seen.filtered = await keysOf({ filter: { score: { $gt: 4.5 } } })
+seen.wildcard = (await client.store.listNamespaces({ prefix: ['*', 'a'] })).namespaces
+await client.store.putItem(['scores'], 'brief', { score: 0 }, { ttl: 0.005 })
+while (await client.store.getItem(['scores'], 'brief')) await delay(50)
+seen.expired = await keysOf()
 console.log(JSON.stringify(seen))

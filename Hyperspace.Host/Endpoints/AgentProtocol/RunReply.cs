@@ -1,0 +1,121 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Endpoints.AgentProtocol;
+
+/// <summary>Converts a task's result to an assistant message. Files, links and structured data become LangChain content blocks.</summary>
+internal static class RunReply
+{
+    private static readonly string[] ReservedNames = ["messages", RunInterrupt.Key, "__error__"];
+
+    /// <summary>Returns a run's reply, or null if the run has not completed.</summary>
+    public static ChatMessage? Create(TaskView run)
+    {
+        if (run.Status != WorkStatus.Completed || run.Output is null)
+        {
+            return null;
+        }
+
+        var output = StrictJson.ParseNode(run.Output);
+        var text =
+            output?.GetValueKind() == JsonValueKind.String ? output.GetValue<string>()
+            : run.Steps is [{ Progress: { } progress }] ? progress
+            : run.Output;
+        JsonArray blocks = run.Blocks.Count > 0 ? [.. run.Blocks.Select(ToLangChain)] : [CreateTextBlock(text)];
+        if (GetData(run) is { } data)
+        {
+            blocks.Add((JsonNode)CreateDataBlock(data));
+        }
+
+        var content = JsonSerializer.SerializeToElement(blocks);
+        return run.Blocks.Count == 0 && blocks.Count == 1
+            ? new ChatMessage(run.Id.Value, "assistant", text)
+            : new ChatMessage(
+                run.Id.Value,
+                "assistant",
+                ((JsonElement?)content).JoinTextBlocks(),
+                new JsonObject { ["content"] = blocks }.ToJsonString(JsonText.Plain)
+            );
+    }
+
+    /// <summary>Returns the values that a run adds to its thread. A worker cannot set the names that have a meaning to LangGraph clients.</summary>
+    public static JsonObject GetValues(TaskView run)
+    {
+        var values = GetData(run) ?? [];
+        Array.ForEach(ReservedNames, name => values.Remove(name));
+        return values;
+    }
+
+    /// <summary>Returns the state update of a completed run: its values and its reply.</summary>
+    public static JsonObject CreateUpdate(TaskView run)
+    {
+        var update = GetValues(run);
+        update["messages"] = ChatMessage.ToJson(Create(run) is { } reply ? [reply] : []);
+        return update;
+    }
+
+    private static JsonObject? GetData(TaskView run) =>
+        StrictJson.ParseNode(run.Output ?? "null") switch
+        {
+            JsonObject data => data,
+            JsonArray list => new JsonObject { ["output"] = list },
+            _ => null,
+        };
+
+    // LangChain's newest file blocks use different names in JavaScript and Python. Both languages read the form that has "source_type".
+    private static JsonObject ToLangChain(string mcpBlock)
+    {
+        using var document = StrictJson.Parse(mcpBlock);
+        var block = document.RootElement;
+        var file = block.FindMember("resource") ?? block;
+        var (type, mimeType, uri) = (block.FindString("type"), file.FindString("mimeType"), file.FindString("uri"));
+        if (type == "text" && block.FindString("text") is { } text)
+        {
+            return CreateTextBlock(text);
+        }
+
+        var json = new JsonObject { ["type"] = mimeType?.Split('/')[0] is { } kind && kind is "image" or "audio" ? kind : "file" };
+        if (type is "image" or "audio" or "resource" && (file.FindString("blob") ?? file.FindString("data")) is { } data)
+        {
+            (json["source_type"], json["data"], mimeType) = ("base64", data, mimeType ?? "application/octet-stream");
+        }
+        else if (type == "resource" && file.FindString("text") is { } contents)
+        {
+            (json["type"], json["text"]) = ("text-plain", contents);
+        }
+        else if (type == "resource_link" && uri is not null)
+        {
+            (json["source_type"], json["url"]) = ("url", uri);
+        }
+        else
+        {
+            return CreateDataBlock(StrictJson.ParseNode(mcpBlock));
+        }
+
+        if (mimeType is not null)
+        {
+            json["mime_type"] = mimeType;
+        }
+
+        (string Name, string? Value)[] details =
+        [
+            ("filename", block.FindString("name") ?? GetFileName(uri)),
+            ("uri", type == "resource" ? uri : null),
+            ("title", block.FindString("title")),
+            ("description", block.FindString("description")),
+        ];
+        json["metadata"] = new JsonObject(details.Where(d => d.Value is not null).Select(d => KeyValuePair.Create(d.Name, (JsonNode?)d.Value)));
+        return json;
+    }
+
+    // A URI with the scheme "ni" holds a hash instead of a name.
+    private static string? GetFileName(string? uri) =>
+        uri is null || uri.StartsWith("ni:", StringComparison.Ordinal) ? null : Uri.UnescapeDataString(uri.Split('?', '#')[0].Split('/', ':')[^1]);
+
+    private static JsonObject CreateTextBlock(string text) => new() { ["type"] = "text", ["text"] = text };
+
+    private static JsonObject CreateDataBlock(JsonNode? value) => new() { ["type"] = "non_standard", ["value"] = value };
+}
