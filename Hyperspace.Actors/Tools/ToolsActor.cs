@@ -19,15 +19,17 @@ internal sealed class ToolsActor : HandlerActor
     /// <summary>Creates the actor.</summary>
     public ToolsActor(InvocationServices services, IActorRef registry, IActorRef discovery, AgentCardResolver cards)
     {
-        Receive<ToolCommands.Invoke>(invoke => StartCall((id, _) => ToolCall.Create(services, invoke, id), invoke.Timeout));
-        Receive<ToolCommands.Stream>(stream => StartCall((id, replyTo) => ToolStreamCall.Create(services, stream, id, replyTo), stream.Timeout));
-        Receive<ToolCommands.Abort>(abort =>
+        Receive<ToolCommands.Invoke>(invoke =>
         {
-            foreach (var call in Context.GetChildren())
+            if (invoke is { CancelsEarlierCall: true, IdempotencyKey: { } key })
             {
-                call.Tell(abort);
+                Abort(new ToolCommands.Abort(invoke.SessionId, key));
             }
+
+            StartCall((id, _) => ToolCall.Create(services, invoke, id), invoke.Timeout);
         });
+        Receive<ToolCommands.Stream>(stream => StartCall((id, replyTo) => ToolStreamCall.Create(services, stream, id, replyTo), stream.Timeout));
+        Receive<ToolCommands.Abort>(Abort);
         Receive<Terminated>(_ => _inFlightCalls--);
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.LoadProviders>(discovery.Forward);
@@ -37,6 +39,14 @@ internal sealed class ToolsActor : HandlerActor
 
     // Never restart a call: it may already have been paid for.
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
+
+    private static void Abort(ToolCommands.Abort abort)
+    {
+        foreach (var call in Context.GetChildren())
+        {
+            call.Tell(abort);
+        }
+    }
 
     private void StartCall(Func<string, IActorRef, (ToolCall? Call, Refusal? Refusal)> createCall, TimeSpan timeout)
     {

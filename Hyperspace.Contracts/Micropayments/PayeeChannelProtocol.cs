@@ -104,6 +104,9 @@ public static class PayeeChannelCommands
         /// the daily allowance.
         /// </summary>
         public bool IsAbandoned { get; init; }
+
+        /// <summary>Whether the payer canceled the call. The tool may have done most of its work, so the refund does not restore a stranger's credit.</summary>
+        public bool IsCanceled { get; init; }
     }
 
     /// <summary>

@@ -83,6 +83,9 @@ public sealed record McpServerStatus(string Name, string? Problem = null, bool N
 /// <summary>Commands for the tool registry.</summary>
 public static class ToolCommands
 {
+    /// <summary>How long a tool keeps running after its client has given up. The call is canceled unless the client repeats it within this time.</summary>
+    public static readonly TimeSpan RetryWindow = TimeSpan.FromSeconds(20);
+
     /// <summary>
     /// Registers and persists a tool on this peer, replacing any tool with the same name. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.
     /// </summary>
@@ -246,6 +249,15 @@ public static class ToolCommands
         /// </summary>
         public string? IdempotencyKey { get; init; }
 
+        /// <summary>The ID by which <see cref="Abort"/> finds a call that has no idempotency key.</summary>
+        public string? CallId { get; init; }
+
+        /// <summary>
+        /// Whether the command ends the earlier call with the same idempotency key instead of calling the tool. The reply is that call's result if the tool has
+        /// finished. Otherwise the tool is stopped, and the reply is a failure that includes the refund.
+        /// </summary>
+        public bool CancelsEarlierCall { get; init; }
+
         /// <summary>The folder that local tools may read during this call, or null to use the folders that are configured for the peer.</summary>
         public string? Folder { get; init; }
 
@@ -253,8 +265,8 @@ public static class ToolCommands
         public string? Traceparent { get; init; }
     }
 
-    /// <summary>Ends the running calls that have an idempotency key, as if their deadline had passed. No reply is sent.</summary>
-    public sealed record Abort(SessionId SessionId, string IdempotencyKey);
+    /// <summary>Ends the running calls that have an idempotency key or call ID, as if their deadline had passed. No reply is sent.</summary>
+    public sealed record Abort(SessionId SessionId, string Key);
 
     /// <summary>
     /// Calls a local or remote streaming tool, paying per token from the session's budget. The actor that sent this command receives the tokens in

@@ -54,7 +54,7 @@ internal static class PayeeChannelEvents
     /// <param name="Tool">The tool that failed, or null if unknown.</param>
     public sealed record Refunded(string RequestId, ulong AmountMicro, ByteString Record, string? Tool = null) : CallEnded
     {
-        /// <summary>Whether the call was served and then abandoned by the payer. This value is not persisted.</summary>
+        /// <summary>Whether the payer canceled the call, or abandoned it after it was served. This value is not persisted.</summary>
         public bool WasServed { get; init; }
     }
 

@@ -37,7 +37,7 @@ internal sealed partial record PayeeChannelState
                 new PayeeChannelEvents.Refunded(refund.RequestId, refund.Amount.MicroUnits, ByteString.CopyFrom(refund.Record), refund.Tool)
                 {
                     Outcome = refund.Outcome,
-                    WasServed = request.IsDelivered,
+                    WasServed = request.IsDelivered || refund.IsCanceled,
                 },
                 new CallRefunded(ChannelId, refund.RequestId, refund.Amount, refund.Record)
             );

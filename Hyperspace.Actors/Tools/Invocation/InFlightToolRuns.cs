@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
 /// Tracks running tool calls by caller and request id, so that one payment never runs a tool twice. Concurrent calls with the same caller and request id share
-/// one run. The run completes even if all callers disconnect. This type is thread-safe.
+/// one run. The run continues if all callers disconnect, unless it is canceled. This type is thread-safe.
 /// </summary>
 /// <param name="results">The cache that stores the outcomes.</param>
 /// <param name="time">The time provider.</param>
@@ -22,13 +22,35 @@ internal sealed class InFlightToolRuns(
     bool arePaid = true
 )
 {
-    private readonly ConcurrentDictionary<CallKey, (string Fingerprint, Lazy<Task<ToolOutcome>> Outcome)> _running = new();
+    private readonly ConcurrentDictionary<CallKey, (string Fingerprint, Lazy<Task<ToolOutcome>> Outcome, TaskCompletionSource Canceled)> _running = new();
 
     /// <summary>Whether the maximum number of concurrent runs has been reached.</summary>
     public bool IsFull => _running.Count >= capacity;
 
     /// <summary>Returns whether the tool is still running for a request.</summary>
     public bool IsRunning(CallKey call) => _running.ContainsKey(call);
+
+    /// <summary>Returns whether a request is running and its caller has canceled it.</summary>
+    public bool IsCanceled(CallKey call) => _running.TryGetValue(call, out var run) && run.Canceled.Task.IsCompleted;
+
+    /// <summary>Stops the tool that is running for a request, if any. The run then fails, unless the tool finishes first.</summary>
+    public void Cancel(CallKey call)
+    {
+        if (_running.TryGetValue(call, out var run))
+        {
+            run.Canceled.TrySetResult();
+        }
+    }
+
+    /// <summary>Creates the outcome of a canceled run.</summary>
+    public static ToolOutcome CreateCanceledOutcome() =>
+        new()
+        {
+            Error = ErrorText.Format(
+                ErrorCodes.Timeout,
+                "The tool was stopped, because the call timed out or was canceled. To wait longer, make a new call with a higher timeoutMs."
+            ),
+        };
 
     /// <summary>
     /// Returns the outcome of running the tool for a request. The tool is started only once per request, so repeated calls share the same run. Returns null if
@@ -67,18 +89,20 @@ internal sealed class InFlightToolRuns(
         TimeSpan? maxDuration = null
     )
     {
-        var newRun = new Lazy<Task<ToolOutcome>>(() => RunAsync(call, fingerprint, run, finish, onCompleted, maxDuration ?? ToolLimits.MaxRunDuration));
-        var (existingFingerprint, outcome) = _running.GetOrAdd(call, (fingerprint, newRun));
+        var canceled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var newRun = new Lazy<Task<ToolOutcome>>(() =>
+            RunAsync(call, fingerprint, () => RunUntilCanceledAsync(run, maxDuration ?? ToolLimits.MaxRunDuration, canceled.Task), finish, onCompleted)
+        );
+        var (existingFingerprint, outcome, _) = _running.GetOrAdd(call, (fingerprint, newRun, canceled));
         return existingFingerprint == fingerprint ? await outcome.Value.WaitAsync(cancellationToken).ConfigureAwait(false) : null;
     }
 
     private async Task<ToolOutcome> RunAsync(
         CallKey call,
         string fingerprint,
-        Func<CancellationToken, Task<ToolOutcome>> run,
+        Func<Task<ToolOutcome>> run,
         Func<ToolOutcome, Task<ToolOutcome>> finish,
-        Action<ToolOutcome> onCompleted,
-        TimeSpan maxDuration
+        Action<ToolOutcome> onCompleted
     )
     {
         try
@@ -89,8 +113,7 @@ internal sealed class InFlightToolRuns(
                 return cached;
             }
 
-            using var limit = new CancellationTokenSource(maxDuration, time);
-            var outcome = await finish(await RunWithTimeoutAsync(run, maxDuration, limit.Token).ConfigureAwait(false)).ConfigureAwait(false);
+            var outcome = await finish(await run().ConfigureAwait(false)).ConfigureAwait(false);
             results.Add(call, fingerprint, outcome, arePaid);
             onCompleted(outcome);
             return outcome;
@@ -101,11 +124,22 @@ internal sealed class InFlightToolRuns(
         }
     }
 
-    private async Task<ToolOutcome> RunWithTimeoutAsync(Func<CancellationToken, Task<ToolOutcome>> run, TimeSpan maxDuration, CancellationToken limit)
+    private async Task<ToolOutcome> RunUntilCanceledAsync(Func<CancellationToken, Task<ToolOutcome>> run, TimeSpan maxDuration, Task canceled)
     {
+        using var limit = new CancellationTokenSource(maxDuration, time);
         try
         {
-            return await run(limit).ConfigureAwait(false);
+            var running = run(limit.Token);
+            if (await Task.WhenAny(running, canceled).ConfigureAwait(false) != running)
+            {
+                await limit.CancelAsync().ConfigureAwait(false);
+            }
+
+            return await running.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (canceled.IsCompleted)
+        {
+            return CreateCanceledOutcome();
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {

@@ -88,6 +88,9 @@ internal sealed class InvocationServices(
     public Task<Reply<T>> AskSessionAsync<T>(ISessionMessage message)
         where T : class => AskAsync<ActorKeys.Sessions, T>(message, SessionTimeout, "Sessions are not available on this peer.");
 
+    /// <summary>Sends a message that has no reply to a session.</summary>
+    public void TellSession(ISessionMessage message) => registry.Get<ActorKeys.Sessions>().Tell(message, ActorRefs.NoSender);
+
     /// <summary>Looks up an earlier call by its idempotency key. If that call is still running, waits until the session records its outcome.</summary>
     public async Task<Reply<IdempotencyLookupResult>> RecallAsync(SessionCommands.LookUpIdempotencyKey recall, TimeSpan timeout) =>
         await AskAsync<ActorKeys.Sessions, IdempotencyLookupResult>(

@@ -24,7 +24,13 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         runTimeout.CancelAfter(
             Services.Catalog.FindForLocalCall(name) is { } tool ? Services.Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration
         );
-        respond(await RunAsync(runTimeout.Token).ConfigureAwait(false));
+        var run = RunAsync(runTimeout.Token);
+        if (await Task.WhenAny(run, Aborted).ConfigureAwait(false) != run)
+        {
+            await runTimeout.CancelAsync().ConfigureAwait(false);
+        }
+
+        respond(await run.ConfigureAwait(false));
     }
 
     private async Task<Reply<InvocationResult>> RunAsync(CancellationToken deadline)
@@ -46,7 +52,10 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
-            return await ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
+            return Aborted.IsCompleted
+                ? await CommitAsync(ToolRunResult.FromOutcome(InFlightToolRuns.CreateCanceledOutcome()), Amount.Zero(Currency.Usdc), receipt: null)
+                    .ConfigureAwait(false)
+                : await ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
         }
     }
 

@@ -5,7 +5,6 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Reputation;
-using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -17,7 +16,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// known in advance, it is taken from the provider's payment-required response. The payment channel is always notified of the voucher's outcome: accepted,
 /// refused or unknown.
 /// </summary>
-internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, PeerId provider, string name)
+internal sealed partial class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, PeerId provider, string name)
     : ToolCall(services, command, requestId)
 {
     private const string NoResultMessage = "The provider returned no result.";
@@ -234,7 +233,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             var resolved = await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false);
             if (resolved.Outcome == PaymentOutcome.Accepted)
             {
-                await CommitPaidAsync(attempt with { Outcome = null }, resolved).ConfigureAwait(false);
+                attempt = await CancelIfLostAsync(attempt with { Outcome = null }, key, voucher, price, stopping).ConfigureAwait(false);
+                await CommitPaidAsync(attempt, await ApplyRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? resolved).ConfigureAwait(false);
             }
             else
             {
@@ -260,6 +260,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             };
         }
 
+        attempt = await CancelIfLostAsync(attempt, key, voucher, price, stopping).ConfigureAwait(false);
         Services.RecordPaidPrice(provider, name, new ToolPrice(price));
         ReportOutcome(attempt, payment.Cost);
         respond(await CommitPaidAsync(attempt, await ApplyRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? payment).ConfigureAwait(false));
@@ -325,70 +326,11 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             : null;
     }
 
-    protected override async Task<Reply<InvocationResult>> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline)
-    {
-        ChannelKey? paymentChannel = earlierCall.ChannelKey is { } channel ? ChannelKey.Parse(channel) : null;
-        Voucher? voucher = null;
-        if (earlierCall is { ChannelKey: null, Result: not null })
-        {
-            // The call finished and was free, so no payment would stop the provider from running it again.
-            return AlreadyServed(earlierCall);
-        }
-
-        if (paymentChannel is { } key)
-        {
-            if (
-                await Services.AskChannelAsync<VoucherSigned>(new PayerChannelCommands.GetVoucher(key, RequestId)).ConfigureAwait(false)
-                is not { Value: { } signed }
-            )
-            {
-                return AlreadyServed(earlierCall);
-            }
-
-            voucher = signed.Voucher;
-        }
-
-        var attempt = await AttemptAsync(voucher, earlierCall.Amount, deadline, retry: true).ConfigureAwait(false);
-        if (attempt.Outcome is { } outcome)
-        {
-            var refunded = paymentChannel is { } paid ? await ApplyRefundAsync(paid, outcome).ConfigureAwait(false) : null;
-            var result = CreateResult(ToolRunResult.FromOutcome(outcome), refunded?.Cost ?? earlierCall.Cost, attempt.Receipt);
-            return await RestoreAsync(result with { Refunded = refunded?.Refunded ?? default }).ConfigureAwait(false);
-        }
-
-        if (attempt.Refused is { Code: ErrorCodes.RateLimited or ErrorCodes.PeerUnreachable })
-        {
-            return new Refusal(
-                ErrorCodes.Timeout,
-                $"{DescribeEarlierCall(earlierCall)}, but the provider is busy or shutting down and cannot return the result now. Retry with the same key. "
-                    + $"You will not be charged again."
-            );
-        }
-
-        return attempt.Failure is { } failure
-            ? failure with
-            {
-                Message =
-                    $"{DescribeEarlierCall(earlierCall)}, but its result could not be retrieved. Retry with the same key. "
-                    + $"You will not be charged again. {failure.Message}",
-            }
-            : AlreadyServed(earlierCall);
-    }
-
     private Task<RemoteCallAttempt> AttemptAsync(Voucher? voucher, Amount price, CancellationToken deadline, bool retry = false, OpenChannel? opening = null) =>
         RemoteCallAttempt.SendAsync(
             Services.Peer.Rpc,
             provider,
-            new ToolInvocation
-            {
-                RequestId = RequestId,
-                Tool = name,
-                Params = Command.Params,
-                Voucher = voucher,
-                Opening = opening,
-                Agreed = voucher is null ? null : ToolDescriptors.ToWire(new ToolPrice(price)),
-                ToEnd = Command.IdempotencyKey is not null,
-            },
+            CreateRequest(voucher, price, opening, Command.CancelsEarlierCall),
             price.Currency,
             RemainingTime,
             // Report immediately, so that the channel's next voucher does not wait for this tool to finish.
@@ -396,8 +338,27 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             deadline
         );
 
+    private ToolInvocation CreateRequest(Voucher? voucher, Amount price, OpenChannel? opening, bool cancel) =>
+        new()
+        {
+            RequestId = RequestId,
+            Tool = name,
+            Params = Command.Params,
+            Voucher = voucher,
+            Opening = opening,
+            Agreed = voucher is null ? null : ToolDescriptors.ToWire(new ToolPrice(price)),
+            ToEnd = Command.IdempotencyKey is not null,
+            Cancel = cancel,
+        };
+
     private void ReportOutcome(RemoteCallAttempt attempt, Amount? paid)
     {
+        if (Aborted.IsCompleted && attempt.Outcome is not { Ok: true })
+        {
+            // The caller ended the call, so the failure is not the provider's fault.
+            return;
+        }
+
         // A provider that accepts the payment and then refuses the call counts as failed.
         if ((attempt.ProviderSucceeded ?? (paid is null ? (bool?)null : false)) is { } ok)
         {
@@ -418,8 +379,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     private ToolRunResult CreateLostResult(RemoteCallAttempt attempt)
     {
         var cause = attempt.ToRefusal(NoResultMessage);
-        var advice = Command.IdempotencyKey is null ? "" : " " + RetryAdvice;
-        return ToolRunResult.Failure(cause.Code, $"The provider accepted the payment, but the result was lost. {cause.Message}{advice}");
+        var advice = Command.IdempotencyKey is null ? "A refund was requested. Check the session's trace for the outcome." : RetryAdvice;
+        return ToolRunResult.Failure(cause.Code, $"The provider accepted the payment, but the result was lost. {cause.Message} {advice}");
     }
 
     /// <summary>Returns the refusal for an attempt that cost nothing. A transport error does not reveal that by itself.</summary>

@@ -22,10 +22,8 @@ internal abstract partial class ToolCall
     public string RetryAdvice =>
         command.IdempotencyKey is null
             ? "Check the session's trace for the outcome."
-            : "Retry with the same idempotencyKey to get the result. The call will not be run or charged again.";
-
-    /// <summary>Returns whether this call has the specified idempotency key in the specified session.</summary>
-    public bool HasKey(SessionId session, string key) => command.SessionId == session && command.IdempotencyKey == key;
+            : "Retry with the same idempotencyKey to get the result. The call will not be run or charged again. "
+                + $"Without a retry within {ToolCommands.RetryWindow.TotalSeconds} s, a tool that is still running is canceled.";
 
     /// <summary>
     /// Retrieves the result of the earlier call with id <see cref="RequestId"/>. Used when that result is not in this peer's cache. Returns an
@@ -102,6 +100,12 @@ internal abstract partial class ToolCall
                 case { Refusal: { } refusal, IsUnexpected: false }:
                     respond(refusal);
                     return;
+            }
+
+            if (command.CancelsEarlierCall)
+            {
+                respond(new Refusal(ErrorCodes.NotFound, "The call was never sent, so nothing was run or paid."));
+                return;
             }
 
             // A concurrent call with the same key may reserve first. In that case, loop and wait for its result.

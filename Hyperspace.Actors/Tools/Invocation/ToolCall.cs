@@ -25,6 +25,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     private readonly DateTimeOffset _startedAt = services.Peer.Time.GetUtcNow();
     private readonly long _started = services.Peer.Time.GetTimestamp();
 
+    private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     // In a cluster, pins the paying channel to its current process.
     private IDisposable? _channelPin;
     private string? _reservationId;
@@ -42,6 +44,16 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     protected TimeSpan Elapsed => services.Peer.Time.GetElapsedTime(_started);
 
     protected TimeSpan RemainingTime => command.Timeout - Elapsed;
+
+    /// <summary>A task that completes when the caller aborts the call.</summary>
+    protected Task Aborted => _aborted.Task;
+
+    /// <summary>Whether the call has asked the provider to cancel, so that a late result or a refund is about to arrive.</summary>
+    public bool IsCanceling { get; protected set; }
+
+    /// <summary>Marks the call as aborted if the command refers to it, and returns whether it does.</summary>
+    public bool TryAbort(ToolCommands.Abort abort) =>
+        !command.CancelsEarlierCall && (command.SessionId, command.IdempotencyKey ?? command.CallId) == (abort.SessionId, abort.Key) && _aborted.TrySetResult();
 
     /// <summary>Generates a unique request id.</summary>
     public static string NewRequestId() => Guid.CreateVersion7().ToString("N");

@@ -12,6 +12,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// </summary>
 internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 {
+    private const int MaxGracePeriods = 8;
+
     // Allows time for the journal writes after a timeout. The tool itself is canceled at the deadline.
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMilliseconds(500);
 
@@ -29,12 +31,10 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
         _replyTo = replyTo;
         _timeout = timeout;
         _deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        Receive<DeadlinePassed>(_ =>
-            Respond(new Refusal(ErrorCodes.Timeout, $"The call timed out after {_timeout.TotalMilliseconds:0} ms. {_call.RetryAdvice}"))
-        );
+        Receive<DeadlinePassed>(OnDeadlinePassed);
         Receive<ToolCommands.Abort>(abort =>
         {
-            if (_call.HasKey(abort.SessionId, abort.IdempotencyKey))
+            if (_call.TryAbort(abort))
             {
                 _deadline.CancelAfter(TimeSpan.Zero);
             }
@@ -55,7 +55,7 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        Timers.StartSingleTimer(nameof(DeadlinePassed), DeadlinePassed.Instance, _timeout + GracePeriod);
+        Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(0), _timeout);
         _deadline.CancelAfter(_timeout);
         _call.RunAsync(Respond, _deadline.Token, _stopping.Token).PipeTo(Self, success: () => new Ended(null), failure: e => new Ended(e));
     }
@@ -66,6 +66,19 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
         _stopping.Cancel();
         _deadline.Dispose();
         _stopping.Dispose();
+    }
+
+    // The grace period has its own timer, so that it does not elapse while this process is suspended.
+    private void OnDeadlinePassed(DeadlinePassed passed)
+    {
+        if (passed.GracePeriods == 0 || (_call.IsCanceling && passed.GracePeriods < MaxGracePeriods))
+        {
+            Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(passed.GracePeriods + 1), GracePeriod);
+        }
+        else
+        {
+            Respond(new Refusal(ErrorCodes.Timeout, $"The call timed out after {_timeout.TotalMilliseconds:0} ms. {_call.RetryAdvice}"));
+        }
     }
 
     /// <summary>
@@ -82,8 +95,5 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 
     private sealed record Ended(Exception? Failure);
 
-    private sealed record DeadlinePassed
-    {
-        public static readonly DeadlinePassed Instance = new();
-    }
+    private sealed record DeadlinePassed(int GracePeriods);
 }

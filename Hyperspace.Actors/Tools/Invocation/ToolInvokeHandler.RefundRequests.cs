@@ -124,6 +124,7 @@ internal sealed partial class ToolInvokeHandler
             return (failed, true);
         }
 
+        var key = new CallKey(caller.ToString(), request.RequestId);
         var refund = new PayeeChannelCommands.Refund(
             ChannelIds.ToId(request.Voucher.ChannelId.Span),
             new(caller.ToString()),
@@ -133,8 +134,9 @@ internal sealed partial class ToolInvokeHandler
         )
         {
             Tool = request.Tool,
+            IsCanceled = request.Cancel || paidRuns.IsCanceled(key),
             Outcome = ToolResultCache.ToPaidOutcome(
-                new CallKey(caller.ToString(), request.RequestId),
+                key,
                 ToolResultCache.ComputeFingerprint(request.Tool, request.Params),
                 new ToolOutcome(failed) { Refund = ByteString.CopyFrom(record.Bytes.Span) }
             ),

@@ -88,6 +88,7 @@ internal sealed partial class ToolInvokeHandler(
             yield break;
         }
 
+        CancelIfRequested();
         var (tool, refusal) = calls.Find(request.Tool, request.Params, streams: false, call.Caller);
         if (tool is null)
         {
@@ -177,7 +178,7 @@ internal sealed partial class ToolInvokeHandler(
             }
         }
 
-        var joinsFreeRun = request.ToEnd && !freeRuns.IsFull && freeRuns.IsRunning(key);
+        var joinsFreeRun = request.ToEnd && (request.Cancel || !freeRuns.IsFull) && freeRuns.IsRunning(key);
         if (result is null && paid is null && !joinsFreeRun && await calls.AdmitFreeCallAsync(caller).ConfigureAwait(false) is { } overQuota)
         {
             yield return Refused(overQuota);
@@ -186,11 +187,13 @@ internal sealed partial class ToolInvokeHandler(
 
         if (result is null && paid is not null)
         {
+            // The run may have started while the voucher was checked.
+            CancelIfRequested();
             result = await paidRuns
                 .JoinAsync(
                     key,
                     fingerprint,
-                    limit => calls.RunAsync(tool, request.Params, key, call.Caller, limit),
+                    RunToolAsync,
                     async outcome =>
                         calls.ReportServed(
                             tool,
@@ -219,7 +222,7 @@ internal sealed partial class ToolInvokeHandler(
                 yield break;
             }
         }
-        else if (result is null && request.ToEnd && !freeRuns.IsFull)
+        else if (result is null && (joinsFreeRun || (request.ToEnd && !freeRuns.IsFull)))
         {
             result = await freeRuns
                 .JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken, calls.GetMaxRunDuration(tool))
@@ -239,8 +242,21 @@ internal sealed partial class ToolInvokeHandler(
         using var trackedResponse = responseBudget.Track(caller, result.CalculateSize());
         yield return Frame(new ToolInvocationFrame { Outcome = result });
 
+        void CancelIfRequested()
+        {
+            if (request.Cancel)
+            {
+                paidRuns.Cancel(key);
+                freeRuns.Cancel(key);
+            }
+        }
+
+        // A call that was interrupted right after its payment has no run. Its cancellation takes the run's place, so that the payment is refunded.
+        Task<ToolOutcome> RunToolAsync(CancellationToken limit) =>
+            request.Cancel ? Task.FromResult(InFlightToolRuns.CreateCanceledOutcome()) : calls.RunAsync(tool, request.Params, key, call.Caller, limit);
+
         async Task<ToolOutcome> RunFreeAsync(CancellationToken limit) =>
-            calls.ReportServed(tool, new(caller), price, await calls.RunAsync(tool, request.Params, key, call.Caller, limit).ConfigureAwait(false));
+            calls.ReportServed(tool, new(caller), price, await RunToolAsync(limit).ConfigureAwait(false));
 
         async Task<ToolOutcome?> FindPaidOutcomeAsync() =>
             request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;
@@ -252,7 +268,7 @@ internal sealed partial class ToolInvokeHandler(
     /// </summary>
     private async ValueTask<Refusal?> ValidateAsync(RegisteredTool tool, ToolInvocation request, CancellationToken cancellationToken) =>
         InboundToolCalls.ValidateAgreedPrice(tool.Definition, request.Agreed)
-        ?? await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false)
+        ?? (request.Cancel ? null : await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false))
         ?? (
             !tool.Definition.Price.IsZero && paidRuns.IsFull
                 ? new Refusal(ErrorCodes.RateLimited, "This peer has reached its limit of concurrent paid calls. Try again later.")

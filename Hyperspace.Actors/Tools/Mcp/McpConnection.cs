@@ -233,7 +233,7 @@ internal sealed class McpConnection : IAsyncDisposable
                 var notification = new JsonRpcNotification
                 {
                     Method = NotificationMethods.CancelledNotification,
-                    Params = new JsonObject { ["requestId"] = JsonSerializer.SerializeToNode(id), ["reason"] = "The caller timed out." },
+                    Params = new JsonObject { ["requestId"] = JsonSerializer.SerializeToNode(id), ["reason"] = "The call timed out or was canceled." },
                 };
                 await _client.SendMessageAsync(notification, CancellationToken.None).WaitAsync(CancelTimeout, _time).ConfigureAwait(false);
             }

@@ -8,11 +8,10 @@ namespace Hyperspace.Tests.Tools.Invocation;
 public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IClassFixture<PaidPeerFixture>, IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
-    public async Task Call_that_times_out_after_payment_is_charged_once_on_both_peers()
+    public async Task Call_to_a_tool_that_never_answers_is_refunded_on_both_peers()
     {
         await CallAsync("node.connect", new JsonObject { ["multiaddr"] = payee.Peer.Address.ToString() });
         var session = (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["id"]!.GetValue<string>();
-        var served = payee.Tool.Served;
         using var gate = payee.Tool.Close();
         var call = InvokeAsync(session, CountingTool.ShortDeadlineMs);
         await gate.Reached;
@@ -20,20 +19,18 @@ public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IC
         // The next call is paid while the tool is still running, because the channel does not wait for slow tools.
         var next = InvokeAsync(session, CountingTool.ShortDeadlineMs);
         await Eventually.TrueAsync(async () => (await GetChannelTotalsAsync(payee.Peer, "payee")).Accepted == 0.002m);
-        foreach (var result in await Task.WhenAll(call, next))
+        foreach (var reply in await Task.WhenAll(call, next))
         {
-            Assert.Equal((false, 0.001m), (result["ok"]!.GetValue<bool>(), result["cost"]!.GetValue<decimal>()));
-            Assert.StartsWith("TIMEOUT", result["error"]!.GetValue<string>(), StringComparison.Ordinal);
+            Assert.Contains("TIMEOUT", reply.ToJsonString(), StringComparison.Ordinal);
         }
 
-        var budget = (await CallAsync("state.get", new JsonObject { ["sessionId"] = session }))["budget"]!;
-        Assert.Equal((0.002m, 0m), (budget["spent"]!.GetValue<decimal>(), budget["reserved"]!.GetValue<decimal>()));
-        Assert.Equal((0.002m, false), await GetChannelTotalsAsync(payer, "payer"));
-        Assert.Equal(0.002m, (await GetChannelTotalsAsync(payee.Peer, "payee")).Accepted);
-
-        // Paid calls run to completion.
-        gate.Open();
-        await Eventually.TrueAsync(() => payee.Tool.Served == served + 2);
+        // The tool never answers, so only the cancellation can cause the refunds.
+        await Eventually.PollAsync(
+            async () => (await CallAsync("state.get", new JsonObject { ["sessionId"] = session }))["budget"]!,
+            budget => (budget["spent"]!.GetValue<decimal>(), budget["reserved"]!.GetValue<decimal>()) == (0m, 0m)
+        );
+        Assert.Equal((0m, false), await GetChannelTotalsAsync(payer, "payer"));
+        Assert.Equal(0.002m, (await payee.Peer.CallAsync("micropayments.channel.list"))["result"]![0]!["callRefunds"]!.GetValue<decimal>());
     }
 
     private static async Task<(decimal Accepted, bool InFlight)> GetChannelTotalsAsync(PeerProcessFixture peer, string side)
@@ -43,7 +40,7 @@ public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IC
     }
 
     private Task<JsonNode> InvokeAsync(string session, int timeoutMs) =>
-        CallAsync(
+        payer.CallAsync(
             "tool.invoke",
             new JsonObject
             {

@@ -59,7 +59,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         var (session, before) = (await BeginAsync(), await GetChannelTotalsAsync());
         using (var gate = payee.Tool.Close())
         {
-            var call = InvokeAsync(session, "status", timeoutMs: CountingTool.ShortDeadlineMs);
+            var call = InvokeAsync(session, "status", timeoutMs: CountingTool.ShortDeadlineMs, key: "keeps the tool running");
             await gate.Reached;
             Assert.Equal((false, Price), (await call is var late && late["ok"]!.GetValue<bool>(), Money(late["cost"])));
             Assert.Equal(before with { Paid = before.Paid + Price, Spent = before.Spent + Price }, await GetChannelTotalsAsync());
@@ -111,6 +111,67 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
         CallRefund? Refund(ToolOutcome outcome) =>
             CallRefunds.Read(outcome.Refund.Memory, new ChannelKey(payee.PeerId.ToString(), Currency.Usdc), cheat.Identity.PeerId, $"r{calls - 1}");
+    }
+
+    [Fact]
+    public async Task Cancellations_use_up_the_refund_limit_and_the_allowance_for_strangers()
+    {
+        await using var cheat = await HostilePeer.StartAsync();
+        await cheat.DialAsync(payee.Peer.Address.ToString());
+        var (terms, _) = await cheat.OpenAsync(payee.PeerId, payee.Terms);
+        var (served, used) = (payee.Tool.Served, await GetUsedCreditAsync());
+        for (var i = 0; i <= ChannelLimits.RefundsPerWindow; i++)
+        {
+            var request = new ToolInvocation
+            {
+                RequestId = $"r{i}",
+                Tool = "count",
+                Params = "{}",
+                Voucher = cheat.Sign(terms, HostilePeer.Price),
+                Cancel = true,
+            };
+            Assert.Equal(i == ChannelLimits.RefundsPerWindow, (await cheat.InvokeAsync(payee.PeerId, request))[^1].Outcome.Refund.IsEmpty);
+        }
+
+        Assert.Equal((served, used + ((ChannelLimits.RefundsPerWindow + 1) * Price)), (payee.Tool.Served, await GetUsedCreditAsync()));
+
+        async Task<decimal> GetUsedCreditAsync() => Money(Result(await payee.Peer.CallAsync("ledger.today"))["strangerCreditUsed"]);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Undelivered_result_is_fetched_by_the_cancellation_or_its_price_is_claimed(bool isFetched)
+    {
+        await using var provider = await HostilePeer.StartAsync();
+        provider.Respond = request => request.Cancel && isFetched ? [HostilePeer.Receipt(request), HostilePeer.Outcome()] : [HostilePeer.Receipt(request)];
+        provider.Standing = query => new ChannelStanding
+        {
+            ChannelId = query.ChannelId,
+            Known = true,
+            Open = true,
+            RequestPaid = true,
+            RequestMicro = HostilePeer.Price,
+            RequestRefund = query.Abandoned
+                ? ToolInvocationFrame.Parser.ParseFrom(Failed(provider, provider.ReceivedCalls.First(), Seal)).Outcome.Refund
+                : ByteString.Empty,
+        };
+        await CallAsync("node.connect", new JsonObject { ["multiaddr"] = provider.Address });
+        var session = await BeginAsync();
+        var result = await CallAsync(
+            "tool.invoke",
+            new JsonObject
+            {
+                ["toolId"] = provider.ToolId,
+                ["sessionId"] = session,
+                ["maxPrice"] = 1,
+            }
+        );
+        Assert.Equal(isFetched, result["ok"]!.GetValue<bool>());
+        await Eventually.PollAsync(
+            async () => Money((await CallAsync("state.get", new JsonObject { ["sessionId"] = session }))["budget"]!["spent"]),
+            spent => spent == (isFetched ? Price : 0)
+        );
     }
 
     /// <summary>Refund records that a provider might send for a call of 0.001, and the amount that the payer accepts for each.</summary>
@@ -214,7 +275,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     private async Task<string> BeginAsync() =>
         (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["id"]!.GetValue<string>();
 
-    private Task<JsonNode> InvokeAsync(string session, string? fail = null, int timeoutMs = HangGuard.Milliseconds) =>
+    private Task<JsonNode> InvokeAsync(string session, string? fail = null, int timeoutMs = HangGuard.Milliseconds, string? key = null) =>
         CallAsync(
             "tool.invoke",
             new JsonObject
@@ -224,6 +285,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
                 ["sessionId"] = session,
                 ["maxPrice"] = 1,
                 ["timeoutMs"] = timeoutMs,
+                ["idempotencyKey"] = key,
             }
         );
 
