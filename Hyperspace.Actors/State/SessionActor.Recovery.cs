@@ -127,7 +127,7 @@ internal sealed partial class SessionActor
         if (_state?.DecideRefund(payment) is { } refunded)
         {
             Timers.Cancel(payment.RequestId);
-            PersistWithoutReply(refunded);
+            PersistEvent(ActorRefs.Nobody, refunded, NotifyTask);
             return;
         }
 
@@ -161,6 +161,13 @@ internal sealed partial class SessionActor
                 reservation.Amount,
                 decision.Refusal?.Message
             );
+    }
+
+    /// <summary>Makes the task that owns this session update its cost, if the task has already ended.</summary>
+    private void NotifyTask(SessionState state)
+    {
+        if (state.Ended is not null && TaskCommands.FindOwner(state.Begun.Id) is { } task && _registry.TryGet<ActorKeys.Tasks>(out var tasks))
+            tasks.Tell(new TaskCommands.UpdateCost(task), ActorRefs.NoSender);
     }
 
     private void ReleaseRecovered(SessionEvents.AmountReserved reservation)

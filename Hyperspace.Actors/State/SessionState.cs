@@ -4,6 +4,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.State;
@@ -129,7 +130,7 @@ internal sealed partial record SessionState
     public SessionEvents.Refunded? DecideRefund(PaymentStatus payment) =>
         payment is { MayBeRefunded: false, Outcome: not PaymentOutcome.Unknown }
         && Refundable.TryGetValue(payment.RequestId, out var refundable)
-        && payment.Refunded is var amount
+        && GetRefund(payment, refundable.ChannelKey, Trace[refundable.Step].Cost) is var amount
         && (amount.IsZero || (amount.Currency == Spent.Currency && amount <= Trace[refundable.Step].Cost))
             ? new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount)
             : null;
@@ -146,7 +147,16 @@ internal sealed partial record SessionState
             Begun.Context,
             Ended?.Result,
             withTrace ? Trace : []
-        );
+        )
+        {
+            AwaitsRefunds = !Refundable.IsEmpty,
+        };
+
+    // A task reports only its final cost, because it does not persist the amount that it charged.
+    private static Amount GetRefund(PaymentStatus payment, string channelKey, Amount charged) =>
+        channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal) && payment.Cost.Currency == charged.Currency && payment.Cost <= charged
+            ? charged - payment.Cost
+            : payment.Refunded;
 
     private static SessionDecision DecideFirstBegin(SessionCommands.Begin begin, DateTimeOffset now)
     {
@@ -317,7 +327,7 @@ internal sealed partial record SessionState
                 step with
                 {
                     Cost = step.Cost - refunded.Amount,
-                    Error = $"{step.Error} The amount of {refunded.Amount} was refunded.",
+                    Error = step.Ok ? step.Error : $"{step.Error} The amount of {refunded.Amount} was refunded.",
                 }
             ),
         };

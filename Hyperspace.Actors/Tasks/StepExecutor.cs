@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
@@ -28,6 +29,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     private const int MaxReplacementCandidates = 3;
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan EndCallTimeout = TaskLimits.DeadlineGracePeriod - TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan EndCallRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Selects the worker for a step. Returns a <see cref="StepRouted"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="state">The state of the task.</param>
@@ -76,15 +79,18 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         // The price of a lost worker counts against the budget until that worker refunds it.
         var session = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id))).ConfigureAwait(false);
-        if (session.IsRefused)
-        {
-            return session.Refusal;
-        }
+        return session.IsRefused
+            ? session.Refusal
+            : await RouteToLiveWorkerAsync(state, search.Step, search.Excluded, session.Value.Budget.Remaining).ConfigureAwait(false);
+    }
 
-        var excluded = search.Excluded;
+    /// <summary>Selects a worker that responds to a heartbeat.</summary>
+    /// <inheritdoc cref="RouteAsync"/>
+    public async Task<Reply<StepRouted>> RouteToLiveWorkerAsync(TaskState state, StepState step, ImmutableHashSet<ToolId> declined, Amount? available = null)
+    {
         for (var i = 0; i < MaxReplacementCandidates; i++)
         {
-            var route = await RouteAsync(state, search.Step, excluded, session.Value.Budget.Remaining).ConfigureAwait(false);
+            var route = await RouteAsync(state, step, declined, available).ConfigureAwait(false);
             if (
                 route.Value?.Worker is not { } worker
                 || GetRemotePeer(worker) is not { } peer
@@ -94,7 +100,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
                 return route;
             }
 
-            excluded = excluded.Add(worker);
+            declined = declined.Add(worker);
         }
 
         return new Refusal(ErrorCodes.PeerUnreachable, "No other worker responded.");
@@ -119,16 +125,45 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Sends a cancellation to the worker or subtask that is executing a step.</summary>
-    public async Task CancelAsync(TaskId task, StepState step)
+    public async Task CancelAsync(TaskState state, StepState step)
     {
-        var subtaskId = TaskValidation.GetSubtaskId(task, step.Step.Id, step.Attempt);
-        if (step.Worker is { } worker)
+        var subtaskId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
+        if (step.Worker is not { } worker)
         {
+            await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(subtaskId), GracePeriod).ConfigureAwait(false);
+        }
+        else if (state.Ended?.Status == WorkStatus.Canceled && IsAgent(worker) && step.Input!.Contains(subtaskId.Value, StringComparison.Ordinal))
+        {
+            // An agent may have spent the price on subtasks, so it is paid for work that the caller no longer wants.
             await workers.CancelAsync(worker, subtaskId.Value).ConfigureAwait(false);
         }
         else
         {
-            await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(subtaskId), GracePeriod).ConfigureAwait(false);
+            await EndCallAsync(state, step, worker).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Ends the call to a step's worker. Returns the result if the worker has finished. Otherwise the worker stops and refunds the price.</summary>
+    public async Task<Reply<InvocationResult>> EndCallAsync(TaskState state, StepState step, ToolId worker)
+    {
+        var started = services.Time.GetTimestamp();
+        var end = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), EndCallTimeout)
+        {
+            IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
+            CancelsEarlierCall = true,
+            Traceparent = state.Begun.Request.Traceparent,
+        };
+        while (true)
+        {
+            // The first try can fail on a connection that broke while this peer was suspended.
+            var reply = await services.AskAsync<ActorKeys.Tools, InvocationResult>(end, end.Timeout + GracePeriod).ConfigureAwait(false);
+            end = end with { Timeout = EndCallTimeout - services.Time.GetElapsedTime(started) - EndCallRetryDelay };
+            if (!reply.IsRefused || StepRetryPolicy.ClassifyError(reply.Refusal.Code) is not null || end.Timeout < EndCallRetryDelay)
+            {
+                return reply;
+            }
+
+            await Task.Delay(EndCallRetryDelay, services.Time).ConfigureAwait(false);
         }
     }
 
@@ -161,7 +196,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
 
         var subtaskId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
-        var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), GetRemainingTime(state))
+        var remaining = GetRemainingTime(state);
+        var timeout = step.Step.Timeout is { } limit && limit < remaining ? limit : remaining;
+        var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), timeout)
         {
             IsShared = state.Begun.Request.IsShared,
             Audience = state.Begun.Request.Audience,
@@ -173,10 +210,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(subtaskId, request), GracePeriod).ConfigureAwait(false)
                 is { IsRefused: true } refused
             ? refused
-            : await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(subtaskId), GetRemainingTime(state) + GracePeriod).ConfigureAwait(false);
+            : await services
+                .AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(subtaskId), remaining + TaskLimits.DeadlineGracePeriod)
+                .ConfigureAwait(false);
     }
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
+
+    private static bool IsAgent(ToolId worker) => worker.Value.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal);
 
     private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
 

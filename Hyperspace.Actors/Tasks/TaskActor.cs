@@ -11,6 +11,7 @@ using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -55,6 +56,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
         Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
+        Command<TaskCommands.UpdateCost>(_ => Execute(_execution.UpdateCost()));
+        Command<CostRead>(m => Execute(m.Cost.Value is { } cost ? _execution.OnCostRead(cost) : _execution));
+        Command<StepDue>(m => Execute(_execution.OnStepDue(m.StepId, m.Attempt)));
+        Command<AlternativeSearched>(m => Execute(_execution.OnAlternativeSearched(m.StepId, m.Attempt, m.IsFound, Now)));
+        Command<CallEnded>(m => Execute(_execution.OnCallEnded(m.StepId, m.Attempt, m.Reply, Now)));
         Command<TaskMessages.Resume>(_ => Execute(_execution.CloseStaleListEntry(Now)));
         Command<TaskMessages.Progressed>(m => Execute(_execution.OnProgressed(m.StepId, m.Peer, m.Progress)));
         Command<BudgetResolved>(m => Execute(_execution.OnBudgetResolved(m.Request, Now)));
@@ -68,7 +74,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<ContinueDue>(_ => Execute(_execution.Continue(Now)));
         Command<DeadlinePassed>(_ => Execute(_execution.OnDeadlinePassed(Now)));
         Command<SettlementCompleted>(m => Execute(_execution.OnSettled(m.Settlement)));
-        Command<SettlingDelayed>(_ => NotifyWaiters());
+        Command<SettlingDelayed>(m => Execute(_execution.OnSettlementDelayed(m.Spent)));
         Command<Terminated>(terminated =>
         {
             // Use a block body. A handler that returns false leaves Terminated unhandled, which would stop this actor when a watcher stops.
@@ -187,6 +193,25 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             case TaskEffects.CallTool(var step, var worker):
                 PipeToSelf(_executor.CallToolAsync(state, step, worker), reply => new ToolReplied(step.Step.Id, step.Attempt, reply));
                 break;
+            case TaskEffects.EndCall(var step, var worker):
+                PipeToSelf(_executor.EndCallAsync(state, step, worker), reply => new CallEnded(step.Step.Id, step.Attempt, reply));
+                break;
+            case TaskEffects.ScheduleStepTimeout(var stepId, var attempt, var delay):
+                Timers.StartSingleTimer($"timeout:{stepId}", new StepDue(stepId, attempt), delay);
+                break;
+            case TaskEffects.FindAlternative(var step, var excluded):
+                PipeToSelf(_executor.RouteToLiveWorkerAsync(state, step, excluded), route => new AlternativeSearched(
+                    step.Step.Id,
+                    step.Attempt,
+                    !route.IsRefused
+                ));
+                break;
+            case TaskEffects.ReadCost:
+                PipeToSelf(_budget.ReadCostAsync(_id), cost => new CostRead(cost));
+                break;
+            case TaskEffects.ReportRefund(var payer):
+                _budget.ReportRefund(_id, payer);
+                break;
             case TaskEffects.RunSubtask(var step):
                 PipeToSelf(_executor.RunSubtaskAsync(state, step), reply => new SubtaskReplied(step.Step.Id, step.Attempt, reply));
                 break;
@@ -272,7 +297,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     {
         var self = Self;
         _budget
-            .SettleAsync(state, () => self.Tell(new SettlingDelayed()), _stopping.Token)
+            .SettleAsync(state, spent => self.Tell(new SettlingDelayed(spent)), _stopping.Token)
             .PipeTo(
                 Self,
                 success: settlement => new SettlementCompleted(settlement),
@@ -320,7 +345,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     {
         foreach (var step in steps)
         {
-            _executor.CancelAsync(_id, step).PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportException);
+            _executor.CancelAsync(_execution.State!, step).PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportException);
         }
 
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);
@@ -434,7 +459,15 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private sealed record SettlementCompleted(TaskSettlement? Settlement);
 
-    private sealed record SettlingDelayed : INotInfluenceReceiveTimeout;
+    private sealed record CallEnded(string StepId, int Attempt, Reply<InvocationResult> Reply);
+
+    private sealed record StepDue(string StepId, int Attempt);
+
+    private sealed record AlternativeSearched(string StepId, int Attempt, bool IsFound);
+
+    private sealed record CostRead(Reply<TaskSettlement> Cost);
+
+    private sealed record SettlingDelayed(Amount? Spent) : INotInfluenceReceiveTimeout;
 
     private sealed record RetryDue(string StepId) : INotInfluenceReceiveTimeout;
 

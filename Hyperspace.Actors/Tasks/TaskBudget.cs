@@ -1,4 +1,6 @@
+using Akka.Actor;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Contracts;
@@ -15,8 +17,8 @@ namespace Hyperspace.Actors.Tasks;
 /// </summary>
 internal sealed class TaskBudget(TaskServices services)
 {
-    private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan RefundTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan WaiterDelay = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -77,14 +79,14 @@ internal sealed class TaskBudget(TaskServices services)
     }
 
     /// <summary>
-    /// Waits until all of the task's payments have finished, and then charges the total cost to the session that pays for the task. Before charging, this
-    /// method also waits a limited time for failed calls to be refunded.
+    /// Waits until all of the task's payments have finished, and then charges the total cost to the session that pays for the task. That session queries
+    /// the task again if refunds are pending.
     /// </summary>
     /// <param name="state">The state of the ended task.</param>
-    /// <param name="onDelayed">Called each time settlement has to wait.</param>
+    /// <param name="onDelayed">Called each time settlement has to wait, with the amount spent so far if it is known.</param>
     /// <param name="stopping">A token that is canceled when this peer stops.</param>
     /// <exception cref="OperationCanceledException">This peer is stopping. Settlement resumes after the restart.</exception>
-    public async Task<TaskSettlement> SettleAsync(TaskState state, Action onDelayed, CancellationToken stopping)
+    public async Task<TaskSettlement> SettleAsync(TaskState state, Action<Amount?> onDelayed, CancellationToken stopping)
     {
         var begun = state.Begun;
         var settlement = await GetFinalCostAsync(begun, onDelayed, stopping).ConfigureAwait(false);
@@ -105,9 +107,12 @@ internal sealed class TaskBudget(TaskServices services)
         {
             // A task whose funding failed may have no reservation.
             await PollUntilAsync(
-                    commit,
+                    commit with
+                    {
+                        MayBeRefunded = settlement.MayBeRefunded,
+                    },
                     reply => !reply.IsRefused || (spent.IsZero && reply.Refusal.Code is not (ErrorCodes.Timeout or ErrorCodes.JournalFailed)),
-                    onDelayed,
+                    _ => onDelayed(spent),
                     stopping
                 )
                 .ConfigureAwait(false);
@@ -116,12 +121,26 @@ internal sealed class TaskBudget(TaskServices services)
         return settlement;
     }
 
+    /// <summary>Returns the amount that a task's session has spent.</summary>
+    public async Task<Reply<TaskSettlement>> ReadCostAsync(TaskId task)
+    {
+        var session = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(task))).ConfigureAwait(false);
+        return session.IsRefused ? session.Refusal : ToSettlement(session.Value);
+    }
+
+    /// <summary>Notifies the paying session that all refunds of a task are decided.</summary>
+    public void ReportRefund(TaskId task, SessionId payer) =>
+        services.Registry.Get<ActorKeys.Sessions>().Tell(new SessionCommands.CheckRefund(payer, task.Value), ActorRefs.NoSender);
+
+    private static TaskSettlement ToSettlement(SessionView session) =>
+        new(session.Budget.Spent, session.Trace.Any(step => step.Kind == StepKinds.Private), session.AwaitsRefunds);
+
     private async Task<Refusal?> ReserveAsync(TaskEvents.Begun begun) =>
         CreateReserveCommand(begun) is { } reserve ? (await services.AskSessionAsync<Reserved>(reserve).ConfigureAwait(false)).Refusal : null;
 
-    private async Task<TaskSettlement> GetFinalCostAsync(TaskEvents.Begun task, Action onDelayed, CancellationToken stopping)
+    private async Task<TaskSettlement> GetFinalCostAsync(TaskEvents.Begun task, Action<Amount?> onDelayed, CancellationToken stopping)
     {
-        var (session, since) = (TaskServices.GetSessionId(task.Id), services.Time.GetTimestamp());
+        var session = TaskServices.GetSessionId(task.Id);
         var ended = await PollUntilAsync(
                 new SessionCommands.End(session, null),
                 reply => reply.Refusal is null or { Code: ErrorCodes.SessionNotFound },
@@ -134,20 +153,16 @@ internal sealed class TaskBudget(TaskServices services)
             return new TaskSettlement(Amount.Zero(task.Budget.Currency), false);
         }
 
-        var settled = (
-            IsSettled(ended) ? ended : await PollUntilAsync(new SessionCommands.Get(session), IsSettled, onDelayed, stopping).ConfigureAwait(false)
-        ).Value!;
-        return new TaskSettlement(settled.Budget.Spent, settled.Trace.Any(step => step.Kind == StepKinds.Private));
+        var settled = IsSettled(ended) ? ended : await PollUntilAsync(new SessionCommands.Get(session), IsSettled, onDelayed, stopping).ConfigureAwait(false);
+        return ToSettlement(settled.Value!);
 
-        bool IsSettled(Reply<SessionView> reply) =>
-            reply.Value is { Budget.Reserved.IsZero: true } view
-            && (services.Time.GetElapsedTime(since) > RefundTimeout || view.Trace.All(step => step.Ok || step.Cost.IsZero));
+        static bool IsSettled(Reply<SessionView> reply) => reply.Value is { Budget.Reserved.IsZero: true };
     }
 
     private async Task<Reply<SessionView>> PollUntilAsync(
         ISessionMessage request,
         Func<Reply<SessionView>, bool> isDone,
-        Action onDelayed,
+        Action<Amount?> onDelayed,
         CancellationToken stopping
     )
     {
@@ -158,7 +173,12 @@ internal sealed class TaskBudget(TaskServices services)
                 return reply;
             }
 
-            onDelayed();
+            // A canceled call ends within about a round trip, and its cost is worth that wait.
+            if (wait >= WaiterDelay)
+            {
+                onDelayed(reply.Value?.Budget.Spent);
+            }
+
             await Task.Delay(wait, services.Time, stopping).ConfigureAwait(false);
         }
     }

@@ -44,8 +44,13 @@ internal static class TasksJournal
             ))
             .Map<TaskEvents.Settled, TaskSettledV1>(
                 "task-settled:1",
-                r => new TaskSettledV1 { SpentMicro = r.Spent.MicroUnits, Currency = r.Spent.Currency.ToString() },
-                m => new TaskEvents.Settled(new Amount(m.SpentMicro, Currency.Parse(m.Currency)))
+                r => new TaskSettledV1
+                {
+                    SpentMicro = r.Spent.MicroUnits,
+                    Currency = r.Spent.Currency.ToString(),
+                    MayBeRefunded = r.MayBeRefunded,
+                },
+                m => new TaskEvents.Settled(new Amount(m.SpentMicro, Currency.Parse(m.Currency)), m.MayBeRefunded)
             )
             .Map<TaskListEvents.Listed, TaskListedV1>("task-listed:1", ToMessage, ToRecord)
             .Map<TaskListEvents.Closed, TaskClosedV1>("task-closed:1", ToMessage, ToRecord)

@@ -129,6 +129,10 @@ public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 /// <param name="Budget">The maximum cost of the step.</param>
 /// <param name="Tries">The maximum number of workers to try before the step fails.</param>
 /// <param name="Output">A JSON Schema that the step's output must match. If the output does not match, another worker is tried.</param>
+/// <param name="TimeoutMs">
+/// The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt gets half of the task's
+/// remaining time, provided that another worker can take over.
+/// </param>
 public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
@@ -138,7 +142,8 @@ public sealed record TaskStep(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] IReadOnlyList<string>? After = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] decimal? Budget = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 3)] int? Tries = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 604_800_000)] int? TimeoutMs = null
 );
 
 /// <summary>The status and result of a task.</summary>

@@ -202,4 +202,8 @@ public sealed record SessionView(
     string? Context,
     string? Result,
     IReadOnlyList<TraceStep> Trace
-);
+)
+{
+    /// <summary>Whether a part of the spent amount may still be refunded.</summary>
+    public bool AwaitsRefunds { get; init; }
+}

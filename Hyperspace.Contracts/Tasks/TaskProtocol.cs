@@ -122,6 +122,9 @@ public static class TaskCommands
     /// <summary>Asks a task how much it actually spent of the budget that a session reserved for it. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;
 
+    /// <summary>Notifies an ended task that a payee has granted or denied a refund. No reply is sent.</summary>
+    public sealed record UpdateCost(TaskId TaskId) : ITaskMessage;
+
     /// <summary>Lists this peer's tasks, newest first. Replies with <see cref="TaskList"/>.</summary>
     /// <param name="SessionId">Returns only tasks from this session.</param>
     /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
@@ -140,6 +143,10 @@ public static class TaskCommands
     /// channel. For a task, that field holds this prefix followed by the task ID.
     /// </summary>
     public const string ChannelPrefix = "task:";
+
+    /// <summary>Returns the task whose budget a session holds, or null if the session does not belong to a task.</summary>
+    public static TaskId? FindOwner(SessionId session) =>
+        session.Value.StartsWith("ses_task_", StringComparison.Ordinal) ? new TaskId(session.Value["ses_".Length..]) : null;
 }
 
 /// <summary>An executable plan created by the planner.</summary>

@@ -73,6 +73,7 @@ public sealed class LostWorkerTests : IAsyncLifetime
             async () => (await caller.CallAsync("state.get", new JsonObject { ["sessionId"] = session }))!["budget"]!,
             budget => budget["reserved"]!.GetValue<decimal>() == 0 && budget["spent"]!.GetValue<decimal>() == 0.01m
         );
+        Assert.Equal(0.01m, (await caller.CallAsync("recursive.get", new JsonObject { ["taskId"] = id }))!["spent"]!.GetValue<decimal>());
         Assert.Equal(0m, (await first.Api.CallAsync("micropayments.channel.list"))![0]!["spent"]!.GetValue<decimal>());
         await Eventually.TrueAsync(() => !lost.Cancelled.IsEmpty);
 

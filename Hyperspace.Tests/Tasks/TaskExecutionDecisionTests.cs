@@ -11,7 +11,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Tests the decisions of a task without actors, timers or a journal.</summary>
-public class TaskExecutionDecisionTests
+public partial class TaskExecutionDecisionTests
 {
     private const string Step = "task";
     private const string Plan = """
@@ -268,6 +268,7 @@ public class TaskExecutionDecisionTests
                     TaskEffects.Route route => t.OnRouted(route.Step.Step.Id, Found(First), task.Now),
                     TaskEffects.RouteReplacement search => t.OnReplacementRouted(search, Found(Second), task.Now),
                     TaskEffects.CallTool call => t.OnToolReplied(call.Step.Step.Id, call.Step.Attempt, error is null ? Success : error, task.Now),
+                    TaskEffects.EndCall end => t.OnCallEnded(end.Step.Step.Id, end.Step.Attempt, error is null ? Success : error, task.Now),
                     TaskEffects.ScheduleRetry retry => t.OnRetryDue(retry.StepId),
                     TaskEffects.Settle => t.OnSettled(error is null ? Settlement : null),
                     _ => t.Continue(task.Now),
@@ -298,6 +299,7 @@ public class TaskExecutionDecisionTests
                         or TaskEffects.Route
                         or TaskEffects.RouteReplacement
                         or TaskEffects.CallTool
+                        or TaskEffects.EndCall
                         or TaskEffects.Settle
                         or TaskEffects.ScheduleRetry
                         or TaskEffects.ScheduleContinue

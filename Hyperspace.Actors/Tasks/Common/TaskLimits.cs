@@ -51,6 +51,9 @@ internal static class TaskLimits
     /// <summary>The maximum timeout of a heartbeat.</summary>
     public static readonly TimeSpan MaxHeartbeatTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>How long a task waits after its deadline for the late results or the refunds of its running steps.</summary>
+    public static readonly TimeSpan DeadlineGracePeriod = TimeSpan.FromSeconds(15);
+
     /// <summary>The maximum timeout of a task.</summary>
     public static readonly TimeSpan MaxTaskDuration = TimeSpan.FromDays(7);
 }

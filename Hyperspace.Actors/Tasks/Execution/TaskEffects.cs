@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -21,6 +22,9 @@ internal static class TaskEffects
     {
         /// <summary>The steps to cancel after the event that ends the task has been persisted.</summary>
         public ImmutableArray<StepState> StepsToCancel { get; init; } = [];
+
+        /// <summary>Whether the event corrects the cost of a task that is already settled.</summary>
+        public bool IsCorrection { get; init; }
     }
 
     /// <summary>An action that determines the budget for a task request and passes the result to <see cref="TaskExecution.OnBudgetResolved"/>.</summary>
@@ -56,6 +60,21 @@ internal static class TaskEffects
 
     /// <summary>An action that calls a step's worker and passes the reply to <see cref="TaskExecution.OnToolReplied"/>.</summary>
     public sealed record CallTool(StepState Step, ToolId Worker) : ITaskEffect;
+
+    /// <summary>Ends the call to a step's worker, and passes the late result or the refund to <see cref="TaskExecution.OnCallEnded"/>.</summary>
+    public sealed record EndCall(StepState Step, ToolId Worker) : ITaskEffect;
+
+    /// <summary>Calls <see cref="TaskExecution.OnStepDue"/> after a delay.</summary>
+    public sealed record ScheduleStepTimeout(string StepId, int Attempt, TimeSpan Delay) : ITaskEffect;
+
+    /// <summary>Checks whether another worker could run a step, and passes the result to <see cref="TaskExecution.OnAlternativeSearched"/>.</summary>
+    public sealed record FindAlternative(StepState Step, ImmutableHashSet<ToolId> Excluded) : ITaskEffect;
+
+    /// <summary>Reads the current cost of a settled task and passes it to <see cref="TaskExecution.OnCostRead"/>.</summary>
+    public sealed record ReadCost : ITaskEffect;
+
+    /// <summary>Makes the paying session query the task's final cost.</summary>
+    public sealed record ReportRefund(SessionId Payer) : ITaskEffect;
 
     /// <summary>Runs a step's nested plan and passes the reply to <see cref="TaskExecution.OnSubtaskReplied"/>.</summary>
     public sealed record RunSubtask(StepState Step) : ITaskEffect;

@@ -27,8 +27,8 @@ internal static class TaskEvents
     /// <summary>The task ended. Some steps may still be running, so the final cost is determined later.</summary>
     public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : ITaskEvent;
 
-    /// <summary>The task's final cost was determined.</summary>
-    public sealed record Settled(Amount Spent) : ITaskEvent;
+    /// <summary>The task's cost was charged. If a part may still be refunded, the event is repeated with the corrected cost.</summary>
+    public sealed record Settled(Amount Spent, bool MayBeRefunded = false) : ITaskEvent;
 }
 
 /// <summary>The outcome of an attempt at a step.</summary>

@@ -32,7 +32,7 @@ internal sealed partial record TaskExecution
     /// <summary>Handles the result of a worker search.</summary>
     public TaskExecution OnRouted(string stepId, Reply<StepRouted> route, DateTimeOffset now)
     {
-        if (!ActiveSteps.TryGetValue(stepId, out var active))
+        if (IsOverdue || !ActiveSteps.TryGetValue(stepId, out var active))
         {
             return this;
         }
@@ -89,7 +89,7 @@ internal sealed partial record TaskExecution
     public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now)
     {
         var id = search.Step.Step.Id;
-        if (FindActiveAttempt(id, search.Step.Attempt) is not { } step)
+        if (FindActiveAttempt(id, search.Step.Attempt) is not { } step || IsEnding(step))
         {
             return this;
         }
@@ -112,7 +112,7 @@ internal sealed partial record TaskExecution
     /// <summary>Retries a step after the retry delay has passed, either by calling the worker again or by searching for a worker again.</summary>
     public TaskExecution OnRetryDue(string stepId) =>
         !ActiveSteps.TryGetValue(stepId, out var active) ? this
-        : State!.GetStep(stepId) is { Status: WorkStatus.Working } running ? Call(running, active)
+        : State!.GetStep(stepId) is { Status: WorkStatus.Working } running ? (IsEnding(running) ? this : Call(running, active))
         : Route(State.GetStep(stepId), active);
 
     /// <summary>Records a progress report. Reports from any peer other than the step's worker are ignored.</summary>
@@ -136,10 +136,10 @@ internal sealed partial record TaskExecution
             next = State
                 .GetRunningSteps()
                 .Where(IsInactive)
-                .Aggregate(next, (task, step) => task.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age));
+                .Aggregate(next, (task, step) => task.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step, now));
         }
 
-        return State.GetReadySteps().Where(IsInactive).Aggregate(next, (task, step) => task.Route(step, new ActiveStep()));
+        return State.GetReadySteps().Where(step => !IsOverdue && IsInactive(step)).Aggregate(next, (task, step) => task.Route(step, new ActiveStep()));
 
         bool IsInactive(StepState step) => !ActiveSteps.ContainsKey(step.Step.Id);
     }
@@ -149,16 +149,23 @@ internal sealed partial record TaskExecution
         Funding == FundingPhase.Funded
             ? Call(State!.GetStep(started.StepId), ActiveSteps[started.StepId] with { SearchingSince = null, Progress = null, StartedAt = started.At })
                 .Watch(State.GetStep(started.StepId), TimeSpan.Zero)
+                .StartTimeout(State.GetStep(started.StepId), started.At)
             : WithoutActive(started.StepId);
 
     private TaskExecution OnStepEnded(TaskEvents.StepEnded ended) =>
-        ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step
+        !IsOverdue && ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step
             ? Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = InitialBackoff })
             : WithoutActive(ended.StepId);
 
     private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now)
     {
         var (id, active) = (step.Step.Id, ActiveSteps[step.Step.Id]);
+        if (IsEnding(step) && result.End != StepOutcome.Done)
+        {
+            // The call was aborted. OnCallEnded receives its outcome.
+            return this;
+        }
+
         if (result.End is null)
         {
             // Unless the call was never sent, it may still be running or already paid for, so repeat the same call to get its outcome.
@@ -207,6 +214,9 @@ internal sealed partial record TaskExecution
         public ImmutableHashSet<ToolId> Declined { get; init; } = [];
 
         public string? Progress { get; init; }
+
+        /// <summary>The attempt that has timed out and whose call is being ended, or 0 if there is none.</summary>
+        public int EndingAttempt { get; init; }
 
         /// <summary>The time at which the search for a worker first failed, or null if a worker was found.</summary>
         public DateTimeOffset? SearchingSince { get; init; }

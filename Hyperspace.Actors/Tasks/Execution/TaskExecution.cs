@@ -7,8 +7,8 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>The result of settling a task: the final cost, and whether the task read private files.</summary>
-internal sealed record TaskSettlement(Amount Spent, bool IsPrivate);
+/// <summary>The result of settling a task: the cost, whether the task read private files, and whether refunds are pending.</summary>
+internal sealed record TaskSettlement(Amount Spent, bool IsPrivate, bool MayBeRefunded = false);
 
 /// <summary>
 /// The state machine that decides when to start, retry and end the steps of a task. It does no I/O. Besides the persisted <see cref="TaskState"/>, it holds
@@ -52,7 +52,13 @@ internal sealed partial record TaskExecution(TaskId Id)
     public TaskExecution Apply(ITaskEvent evt) => this with { State = TaskState.Apply(State, evt) };
 
     /// <summary>Returns the view of the task that is sent to callers, or null if the task has not begun.</summary>
-    public TaskView? GetView() => State is null ? null : TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
+    public TaskView? GetView() =>
+        State is null
+            ? null
+            : TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress) with
+            {
+                Spent = State.Spent ?? SessionSpent ?? State.Cost,
+            };
 
     /// <summary>
     /// Returns a payment status that states how much of its reserved budget the task spent. The status is meant for the session that pays for the task. It is
@@ -60,7 +66,7 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// </summary>
     public PaymentStatus GetPaymentStatus(string reservationId) =>
         State?.Spent is { } spent
-            ? new PaymentStatus(reservationId, PaymentOutcome.Accepted, spent)
+            ? new PaymentStatus(reservationId, PaymentOutcome.Accepted, spent) { MayBeRefunded = State.MayBeRefunded }
             : new PaymentStatus(reservationId, IsIdle ? PaymentOutcome.Refused : PaymentOutcome.Unknown, Amount.Zero(Currency.Usdc));
 
     /// <summary>Resumes the task after its events are replayed.</summary>
@@ -74,7 +80,7 @@ internal sealed partial record TaskExecution(TaskId Id)
             { Spent: null } => AbandonReplaced().Emit(new TaskEffects.CancelSteps([.. State.GetRunningSteps()])).Continue(now),
 
             // No settlement follows, so mark the final view as available to later waiters.
-            _ => Emit(new TaskEffects.NotifyWaiters()),
+            _ => Emit(new TaskEffects.NotifyWaiters()).UpdateCost(),
         };
 
     /// <summary>
@@ -148,7 +154,8 @@ internal sealed partial record TaskExecution(TaskId Id)
                 TaskEvents.StepStarted started => OnStepStarted(started),
                 TaskEvents.StepEnded ended => OnStepEnded(ended),
                 TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
-                TaskEvents.Settled => CloseListEntry().RecordTrajectory(),
+                TaskEvents.Settled when write.IsCorrection => ReportRefund(),
+                TaskEvents.Settled => CloseListEntry().RecordTrajectory().UpdateCost(),
                 var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
             }
         ).Continue(now);
@@ -166,28 +173,26 @@ internal sealed partial record TaskExecution(TaskId Id)
         }
 
         var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps(now);
-        return next.ActiveSteps.IsEmpty && State.DecideEnd(now) is { } ended ? next.End(ended) : next;
+        return next.ActiveSteps.IsEmpty && State.DecideEnd(now) is { } ended ? next.End(ended)
+            : IsOverdue && !State.GetRunningSteps().Any() ? next.End(CreateTimeout(now))
+            : next;
     }
 
     /// <summary>Cancels the task unless it has ended.</summary>
     public TaskExecution Cancel(DateTimeOffset now) => End(new TaskEvents.Ended(WorkStatus.Canceled, null, now));
 
-    /// <summary>Fails the task with a timeout unless it has ended.</summary>
-    public TaskExecution OnDeadlinePassed(DateTimeOffset now)
-    {
-        var timeout = State!.Begun.Request.Timeout.TotalMilliseconds;
-        var error = new Refusal(
-            ErrorCodes.Timeout,
-            $"The task did not complete within {timeout:0} ms. Its output contains the results of the completed steps."
-        );
-        return End(new TaskEvents.Ended(WorkStatus.Failed, error, now));
-    }
-
     /// <summary>Handles the result of charging the task's final cost. If <paramref name="settlement"/> is null, charging failed and is retried later.</summary>
     public TaskExecution OnSettled(TaskSettlement? settlement)
     {
-        var next = Emit(new TaskEffects.NotifyWaiters()) with { IsSettling = false, HasReadPrivateFiles = settlement is { IsPrivate: true } };
-        return settlement is null ? next.Emit(new TaskEffects.ScheduleContinue(MaxBackoff)) : next.Persist(new TaskEvents.Settled(settlement.Spent));
+        var next = Emit(new TaskEffects.NotifyWaiters()) with
+        {
+            IsSettling = false,
+            HasReadPrivateFiles = settlement is { IsPrivate: true },
+            SessionSpent = settlement?.Spent,
+        };
+        return settlement is null
+            ? next.Emit(new TaskEffects.ScheduleContinue(MaxBackoff))
+            : next.Persist(new TaskEvents.Settled(settlement.Spent, settlement.MayBeRefunded));
     }
 
     /// <summary>
@@ -220,8 +225,8 @@ internal sealed partial record TaskExecution(TaskId Id)
     {
         var next = Emit(new TaskEffects.Finish(ended)).Emit(new TaskEffects.CancelSteps(running)) with { ActiveSteps = ActiveSteps.Clear() };
 
-        // With a paying session, callers wait for the settlement, so that the session's budget is correct for their next call.
-        return State!.Begun.Request.SessionId is null ? next.Emit(new TaskEffects.NotifyWaiters()) : next;
+        // Callers wait for the settlement, so that the task's cost is correct, and so is the session's budget for their next call.
+        return State!.Begun is { Request.SessionId: null, Budget.IsZero: true } ? next.Emit(new TaskEffects.NotifyWaiters()) : next;
     }
 
     private TaskExecution CloseListEntry() =>

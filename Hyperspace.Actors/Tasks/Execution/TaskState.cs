@@ -66,6 +66,9 @@ internal sealed record TaskState
     /// <summary>The final cost, or null until the task is settled.</summary>
     public Amount? Spent { get; init; }
 
+    /// <summary>Whether a part of <see cref="Spent"/> may still be refunded.</summary>
+    public bool MayBeRefunded { get; init; }
+
     /// <summary>Returns the plan for a request, or a refusal if the plan is invalid.</summary>
     public static (StepPlan? Plan, Refusal? Refusal) ParsePlan(TaskRequest request, Currency currency)
     {
@@ -105,7 +108,7 @@ internal sealed record TaskState
             ),
             (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
-            (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent },
+            (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent, MayBeRefunded = settled.MayBeRefunded },
             _ => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
         };
 

@@ -14,7 +14,7 @@ internal static class PlanReader
 {
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
     private static readonly string[] PlanFields = ["steps"];
-    private static readonly string[] StepFields = ["id", "taskType", "tool", "plan", "input", "after", "budget", "tries", "output"];
+    private static readonly string[] StepFields = ["id", "taskType", "tool", "plan", "input", "after", "budget", "tries", "timeoutMs", "output"];
 
     /// <summary>Parses a plan from JSON text. Returns the plan, or a refusal that describes the error.</summary>
     /// <param name="json">A JSON object with a <c>steps</c> array.</param>
@@ -87,7 +87,12 @@ internal static class PlanReader
             ReadBudget(step, currency, path),
             ReadInteger(step, "tries", 1, TaskLimits.MaxTries, path) ?? (kind == StepKind.Plan ? 1 : TaskLimits.MaxTries),
             ReadOutputSchema(step, path)
-        );
+        )
+        {
+            Timeout = ReadInteger(step, "timeoutMs", 1, (int)TaskLimits.MaxTaskDuration.TotalMilliseconds, path) is { } ms
+                ? TimeSpan.FromMilliseconds(ms)
+                : null,
+        };
     }
 
     private static (StepKind Kind, string Work) ReadTarget(JsonObject step, Currency currency, int depth, string path)

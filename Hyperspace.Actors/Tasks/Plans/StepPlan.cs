@@ -35,7 +35,11 @@ internal sealed record PlanStep(
     Amount? Budget = null,
     int Tries = TaskLimits.MaxTries,
     string? OutputSchema = null
-);
+)
+{
+    /// <summary>The timeout of each attempt, or null to use the default.</summary>
+    public TimeSpan? Timeout { get; init; }
+}
 
 /// <summary>The steps that make up a task.</summary>
 /// <param name="Steps">One or more steps, in the order given.</param>

@@ -1,0 +1,95 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tasks.Execution;
+
+/// <content>
+/// The timeouts of steps and of the task. A timeout first ends the call to the worker, which yields either the late result or a refund. A result that was ready
+/// in time is thus used even if this peer was suspended or stopped at the deadline.
+/// </content>
+internal sealed partial record TaskExecution
+{
+    private static readonly TimeSpan MinDefaultStepTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether the task's deadline has passed. No attempt starts any more, and the running ones are being ended.</summary>
+    private bool IsOverdue { get; init; }
+
+    /// <summary>Ends the calls of the running steps. Fails the task if no step is running, or if it is called again after the grace period.</summary>
+    public TaskExecution OnDeadlinePassed(DateTimeOffset now)
+    {
+        if (IsOverdue || State!.Ended is not null || !State.GetRunningSteps().Any())
+        {
+            return End(CreateTimeout(now));
+        }
+
+        var overdue = Emit(new TaskEffects.ScheduleDeadline(TaskLimits.DeadlineGracePeriod)) with { IsOverdue = true };
+        return State.GetRunningSteps().Where(step => ActiveSteps.ContainsKey(step.Step.Id)).Aggregate(overdue, (task, step) => task.EndCall(step));
+    }
+
+    /// <summary>Handles the timeout of an attempt. The default timeout applies only if another worker can take over, so a search comes first.</summary>
+    public TaskExecution OnStepDue(string stepId, int attempt) =>
+        FindActiveAttempt(stepId, attempt) is not { } step || IsEnding(step) ? this
+        : step.Step.Timeout is not null ? EndCall(step)
+        : Emit(new TaskEffects.FindAlternative(step, step.FailedWorkers.Add(step.Worker!.Value)));
+
+    /// <summary>Ends an attempt that has exceeded the default timeout if another worker was found. Otherwise extends the timeout.</summary>
+    public TaskExecution OnAlternativeSearched(string stepId, int attempt, bool isFound, DateTimeOffset now) =>
+        FindActiveAttempt(stepId, attempt) is not { } step ? this
+        : isFound ? EndCall(step)
+        : StartTimeout(step, now);
+
+    /// <summary>Handles the last reply for an attempt that timed out. If the worker was unreachable, the refund is claimed when it returns.</summary>
+    public TaskExecution OnCallEnded(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step)
+        {
+            return this;
+        }
+
+        var result = StepResult.From(reply, step.Step.OutputSchema, Zero);
+        if (!reply.IsRefused && result is { End: not null, Error: not { Code: ErrorCodes.Timeout } })
+        {
+            return EndStep(step, result, now);
+        }
+
+        var error = IsOverdue ? CreateTimeout(now).Error : CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
+        var next = result.End is null ? Emit(new TaskEffects.Abandon(stepId, attempt, step.Worker!.Value)) : this;
+        return next.EndStep(step, new StepResult(StepOutcome.Failed, null, error, result.Cost), now);
+    }
+
+    private static Refusal CreateStepTimeout(StepState step, TimeSpan elapsed) =>
+        new(
+            ErrorCodes.Timeout,
+            $"The worker {step.Worker} did not finish within {(step.Step.Timeout ?? elapsed).TotalMilliseconds:0} ms. "
+                + "To wait longer, increase the timeoutMs of the step or the task."
+        );
+
+    private TaskEvents.Ended CreateTimeout(DateTimeOffset now)
+    {
+        var timeout = State!.Begun.Request.Timeout.TotalMilliseconds;
+        var message = $"The task did not complete within {timeout:0} ms. Its output contains the results of the completed steps.";
+        return new TaskEvents.Ended(WorkStatus.Failed, new Refusal(ErrorCodes.Timeout, message), now);
+    }
+
+    // By default, an attempt gets half of the task's remaining time, so that the next worker has as much time as this one.
+    private TaskExecution StartTimeout(StepState step, DateTimeOffset now)
+    {
+        var half = (State!.Begun.At + State.Begun.Request.Timeout - now) / 2;
+        var isReplaceable = !step.NamesWorker && step.Failures + 1 < step.Step.Tries && half >= MinDefaultStepTimeout;
+        return IsOverdue ? EndCall(step)
+            : step.Worker is not null && (step.Step.Timeout ?? (isReplaceable ? half : null)) is { } delay
+                ? Emit(new TaskEffects.ScheduleStepTimeout(step.Step.Id, step.Attempt, delay))
+            : this;
+    }
+
+    // A nested plan has no call to end. Its subtask has its own deadline.
+    private TaskExecution EndCall(StepState step) =>
+        step.Worker is { } worker && !IsEnding(step)
+            ? WithActive(step.Step.Id, ActiveSteps[step.Step.Id] with { EndingAttempt = step.Attempt }).Emit(new TaskEffects.EndCall(step, worker))
+            : this;
+
+    private bool IsEnding(StepState step) => ActiveSteps[step.Step.Id].EndingAttempt == step.Attempt;
+}

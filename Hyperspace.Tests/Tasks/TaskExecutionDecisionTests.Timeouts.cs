@@ -1,0 +1,94 @@
+using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Tests.Tasks;
+
+/// <content>Timeouts of steps and tasks, and the cost of an ended task.</content>
+public partial class TaskExecutionDecisionTests
+{
+    private static readonly InvocationResult Stopped = new(false, "", null, ErrorText.Format(ErrorCodes.Timeout, "Stopped."), TimeSpan.Zero, default, null);
+
+    [Fact]
+    public void Hung_worker_loses_the_step_after_half_of_the_time_only_if_another_worker_exists()
+    {
+        var task = Driver.Funded().Route(First);
+        Assert.Equal(TimeSpan.FromMinutes(30), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
+        Assert.Equal(First.Worker, Assert.Single(task.Wait(1800).Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.FindAlternative>().Excluded));
+        task.Do(t => t.OnAlternativeSearched(Step, 1, isFound: false, task.Now));
+        Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 1, TimeSpan.FromMinutes(15)), Assert.Single(task.Effects));
+
+        task.Do(t => t.OnAlternativeSearched(Step, 1, isFound: true, task.Now)).Single<TaskEffects.EndCall>();
+        Assert.Empty(task.Reply(Stopped).Effects);
+        var step = task.Do(t => t.OnCallEnded(Step, 1, Stopped, task.Now)).Single<TaskEffects.Route>().Step;
+        Assert.Equal((First.Worker, ErrorCodes.Timeout), (Assert.Single(step.FailedWorkers), step.Error?.Code));
+        Assert.Equal(WorkStatus.Completed, task.Route(Second).Reply(Success).State.Ended?.Status);
+    }
+
+    [Fact]
+    public void Step_timeout_of_a_plan_applies_without_another_worker_and_claims_the_refund_from_an_unreachable_one()
+    {
+        var task = Driver.Begun(Request with { Plan = """{"steps":[{"id":"task","tool":"first/sum","timeoutMs":4000,"tries":1}]}""" });
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First);
+        Assert.Equal(TimeSpan.FromSeconds(4), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
+        task.Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.EndCall>();
+        task.Do(t => t.OnCallEnded(Step, 1, Error(ErrorCodes.PeerUnreachable), task.Now)).Single<TaskEffects.Abandon>();
+        Assert.Contains("did not finish within 4000 ms", task.State.Ended?.Error?.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Result_that_was_ready_is_fetched_when_the_caller_wakes_or_restarts_after_the_deadline(bool isRestart)
+    {
+        var task = Driver.Funded().Route(First).Wait(7200);
+        if (isRestart)
+        {
+            task.Restart().Do(t => t.OnDeadlinePassed(task.Now)).Do(t => t.OnFunded(null, hasRunCallers: false, task.Now));
+        }
+        else
+        {
+            task.Do(t => t.OnDeadlinePassed(task.Now));
+        }
+
+        task.Single<TaskEffects.EndCall>();
+        task.Reply(Error(ErrorCodes.Timeout)).Do(t => t.OnCallEnded(Step, 1, Success, task.Now));
+        Assert.Equal((WorkStatus.Completed, "\"3\""), (task.State.Ended?.Status, task.State.GetOutput()));
+    }
+
+    [Fact]
+    public void Overdue_task_keeps_late_results_but_starts_no_step()
+    {
+        var task = Driver.Begun(Request with { Plan = Plan });
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Do(t => t.OnRouted("a", First, task.Now)).Do(t => t.OnDeadlinePassed(task.Now));
+        Assert.Empty(task.Do(t => t.OnRouted("b", First, task.Now)).Effects);
+        task.Do(t => t.OnCallEnded("a", 1, Success, task.Now));
+        Assert.Equal((ErrorCodes.Timeout, """{"a":"3"}"""), (task.State.Ended?.Error?.Code, task.State.GetOutput()));
+    }
+
+    [Fact]
+    public void Overdue_task_fails_after_the_grace_period_if_no_worker_responds()
+    {
+        var task = Driver.Funded().Route(First);
+        task.Do(t => t.OnDeadlinePassed(task.Now)).Single<TaskEffects.ScheduleDeadline>();
+        Assert.Equal(ErrorCodes.Timeout, task.Do(t => t.OnDeadlinePassed(task.Now)).State.Ended?.Error?.Code);
+    }
+
+    [Fact]
+    public void Spent_includes_a_lost_call_and_follows_its_late_refund_after_a_restart()
+    {
+        var (paid, payer) = (Amount.MicroUsdc(7), new SessionId("payer"));
+        var task = Driver.Begun(Request with { SessionId = payer });
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Do(t => t.Cancel(task.Now));
+        Assert.Equal(paid, task.Do(t => t.OnSettlementDelayed(paid)).Execution.GetView()!.Spent);
+        task.Do(t => t.OnSettled(new(paid, IsPrivate: false, MayBeRefunded: true))).Restart().Single<TaskEffects.ReadCost>();
+        Assert.True(task.Execution.GetPaymentStatus("r").MayBeRefunded);
+
+        task.Do(t => t.OnCostRead(new(Amount.MicroUsdc(0), IsPrivate: false)));
+        Assert.Equal(new TaskEffects.ReportRefund(payer), Assert.Single(task.Effects));
+        Assert.Equal((true, false), (task.Execution.GetView()!.Spent.IsZero, task.Execution.GetPaymentStatus("r").MayBeRefunded));
+    }
+}
