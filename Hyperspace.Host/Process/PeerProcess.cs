@@ -306,6 +306,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
         PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options).AddPeerHealth(options));
+        builder.Services.AddSingleton<InterruptedCalls>();
         builder.Services.AddSingleton<PeerActors>(s => new PeerActors(s.GetRequiredService<IReadOnlyActorRegistry>()));
         builder.Services.AddSingleton<NetworkMonitor>();
         builder.Services.AddSingleton<PeerDiagnosis>();

@@ -24,6 +24,12 @@ internal static class ApiLimits
     /// </summary>
     public const int MaxQueuedMessages = 1024;
 
+    /// <summary>The maximum number of interrupted calls that are retained for a repeat, across all clients. The oldest call is evicted first.</summary>
+    public const int MaxInterruptedCalls = 128;
+
+    /// <summary>How long the result of an interrupted call is retained for a repeat.</summary>
+    public static readonly TimeSpan InterruptedCallRetention = TimeSpan.FromMinutes(10);
+
     /// <summary>The maximum size of a message from a remote actor system, in bytes. Equal to the HTTP request limit.</summary>
     public const int MaxRemoteFrameBytes = 4 * 1024 * 1024;
 }

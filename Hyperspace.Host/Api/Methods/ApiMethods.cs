@@ -31,7 +31,12 @@ internal static class ApiMethods
             .. new SharedMethods(services.GetRequiredService<SharedLog>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. DashboardMethods.All(services),
             .. StateMethods.All(actors, services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ActorSystem>()),
-            .. ToolMethods.All(actors, services.GetRequiredService<ActorSystem>(), services.GetRequiredService<IPeerDirectory>()),
+            .. ToolMethods.All(
+                actors,
+                services.GetRequiredService<ActorSystem>(),
+                services.GetRequiredService<IPeerDirectory>(),
+                services.GetRequiredService<InterruptedCalls>()
+            ),
             .. A2aMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. new MicropaymentsMethods(actors).All(),
             .. FetchMethods.All(actors),

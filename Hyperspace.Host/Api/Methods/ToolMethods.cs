@@ -28,7 +28,7 @@ internal static class ToolMethods
     // Store a provider's settings as they were passed, without nulls for omitted fields.
     private static readonly JsonSerializerOptions ProviderJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system, IPeerDirectory directory) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system, IPeerDirectory directory, InterruptedCalls calls) =>
         [
             ApiMethod.Create(
                 async (Dto.ToolRegister request, CancellationToken ct) =>
@@ -114,7 +114,7 @@ internal static class ToolMethods
                             ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
                             : null,
                     };
-                    return ApiResults.From(await actors.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + TimeoutMargin, ct), invoke.Params);
+                    return ApiResults.From(await calls.InvokeAsync(invoke, ct), invoke.Params);
                 }
             ),
             ApiMethod.Create(

@@ -28,6 +28,9 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
     private readonly ConcurrentDictionary<string, CancellationTokenSource> _inFlight = new(StringComparer.Ordinal);
     private string? _revision;
 
+    // Completes when the peer has received the cancellations so far. A repeated call must not overtake the cancellation of the first call.
+    private Task _cancellations = Task.CompletedTask;
+
     /// <summary>Serves requests until the input ends and all in-flight requests have completed.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -101,10 +104,13 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
                 if (message["params"]?["requestId"] is { } cancelled)
                 {
                     lists.Unsubscribe(cancelled);
+                    var forwarded = _cancellations = ForwardCancellationAsync(cancelled, _cancellations, stopping);
                     if (_inFlight.TryGetValue(cancelled.ToJsonString(), out var call))
                     {
                         await call.CancelAsync();
                     }
+
+                    await forwarded;
                 }
 
                 return;
@@ -128,6 +134,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
                 await WaitForPeerAsync(progressToken, cancel.Token);
             }
 
+            await _cancellations.WaitAsync(cancel.Token);
             await foreach (var response in peer.SendAsync(message, method, _revision, cancel.Token))
             {
                 await WriteAsync(response);
@@ -144,6 +151,30 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         finally
         {
             _inFlight.TryRemove(new KeyValuePair<string, CancellationTokenSource>(key, cancel));
+        }
+    }
+
+    /// <summary>Reports a cancellation to the peer. The peer may have responded already, and must then retain the result for a repeat of the call.</summary>
+    private async Task ForwardCancellationAsync(JsonNode requestId, Task earlier, CancellationToken stopping)
+    {
+        const string method = "notifications/cancelled";
+        var message = new JsonObject
+        {
+            ["jsonrpc"] = "2.0",
+            ["method"] = method,
+            ["params"] = new JsonObject { ["requestId"] = requestId.DeepClone() },
+        };
+        await earlier;
+        try
+        {
+            if (peer.HasFoundPeer)
+            {
+                await peer.SendAsync(message, method, revision: null, stopping).CountAsync(stopping);
+            }
+        }
+        catch (Exception e) when (e is PeerUnreachableException or OperationCanceledException)
+        {
+            // A notification has no response. The next request reports that the peer is unreachable.
         }
     }
 

@@ -41,13 +41,17 @@ internal abstract class AgentTool : McpServerTool
 
     /// <inheritdoc/>
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
-        await ExecuteAsync(request, CallAsync, cancellationToken);
+        await ExecuteAsync(request, CallAsync, cancellationToken, tracksCancellation: ProtocolTool.Annotations?.ReadOnlyHint != true);
+
+    /// <summary>Whether a canceled call stops, because its repeat can resume it. Otherwise the call runs to its end, so that a repeat gets its result.</summary>
+    protected virtual bool IsResumable => false;
 
     /// <summary>Executes a tool call within the agent's run. Exceptions are converted to error results.</summary>
     protected async Task<CallToolResult> ExecuteAsync(
         RequestContext<CallToolRequestParams> request,
         Func<AgentRun, JsonElement, CancellationToken, Task<CallToolResult>> execute,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        bool tracksCancellation = false
     )
     {
         using var trace = TraceContext.Continue(
@@ -59,11 +63,22 @@ internal abstract class AgentTool : McpServerTool
             Caller.RunId is null && arguments.Remove(RunArgument, out var runArgument) && runArgument.ValueKind == JsonValueKind.String
                 ? runArgument.GetString()
                 : Caller.RunId;
-        var run = Caller.Runs.GetOrCreate(runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(), Caller.Budget);
+        var parameters = JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
+        var (requests, signature) = (request.Services!.GetRequiredService<CanceledRequests>(), $"{runId} {ProtocolTool.Name} {parameters.GetRawText()}");
+        var canceled = tracksCancellation ? requests.Take(Caller.RunId, signature) : null;
+        var run = canceled?.Run
+            ?? Caller.Runs.GetOrCreate(runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(), Caller.Budget);
         CallToolResult result;
         try
         {
-            var call = execute(run, JsonSerializer.SerializeToElement(arguments, JsonText.Plain), cancellationToken);
+            var call = tracksCancellation
+                ? requests.RunAsync(
+                    new(Caller.RunId, request.JsonRpcRequest.Id.ToString(), signature, run),
+                    canceled,
+                    token => execute(run, parameters, IsResumable ? token : CancellationToken.None),
+                    cancellationToken
+                )
+                : execute(run, parameters, cancellationToken);
             result = await CallProgress.ReportUntilCompleteAsync(request, call, ct => GetProgressMessageAsync(run, ct), cancellationToken);
         }
         catch (HyperspaceException e)

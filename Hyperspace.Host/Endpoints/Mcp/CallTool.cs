@@ -15,7 +15,7 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The <c>call_tool</c> MCP tool, which calls a network tool and pays from the run's budget. If the client cancels, the call still runs to completion.
+/// The <c>call_tool</c> MCP tool, which calls a network tool and pays from the run's budget. If the client cancels, the call keeps running briefly.
 /// Repeating the call then returns its result without paying again.
 /// </summary>
 internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, caller)
@@ -37,6 +37,9 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     );
 
     private string _toolId = "";
+
+    /// <inheritdoc/>
+    protected override bool IsResumable => true;
 
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
@@ -130,6 +133,13 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             }
 
             throw ToAgentError(e, isStranger);
+        }
+
+        if (storedKey is not null && result is { Ok: false, Cost: 0 } && ErrorText.Parse(result.Error ?? "").Code == ErrorCodes.Timeout)
+        {
+            // The earlier call was canceled before this repeat arrived.
+            run.RemoveIdempotencyKey(call);
+            return await CallAsync(run, toolId, parameters, requestedPart, cancellationToken);
         }
 
         var parts = Split(result.Ok ? ReadableJson.Unescape(result.Content) : DescribeFailure(result), isStranger);

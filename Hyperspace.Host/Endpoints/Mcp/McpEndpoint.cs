@@ -45,6 +45,7 @@ internal static class McpEndpoint
     {
         services.AddSingleton<IHyperspaceApi>(s => new InProcessApi(s.GetRequiredService<JsonRpcDispatcher>()));
         services.AddSingleton<AgentRunCache>();
+        services.AddSingleton<CanceledRequests>();
         services.AddSingleton<PinnedToolResolver>();
         services.AddSingleton<PlaybookPrompts>();
         services.AddSingleton<ToolLessons>();
@@ -71,7 +72,18 @@ internal static class McpEndpoint
         return services;
     }
 
-    public static void MapMcpEndpoint(this WebApplication app) => app.MapMcp("/mcp");
+    public static void MapMcpEndpoint(this WebApplication app)
+    {
+        var requests = app.Services.GetRequiredService<CanceledRequests>();
+        app.MapMcp("/mcp")
+            .AddEndpointFilter(
+                async (call, next) =>
+                {
+                    await requests.InspectAsync(call.HttpContext.Request, GetHeader(call.HttpContext, RunHeader));
+                    return await next(call);
+                }
+            );
+    }
 
     private static async Task Configure(HttpContext context, McpServerOptions options, CancellationToken cancellationToken)
     {

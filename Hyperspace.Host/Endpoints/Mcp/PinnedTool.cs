@@ -39,6 +39,9 @@ internal sealed partial class PinnedTool : AgentTool
         : $"{tool.Price} {tool.Currency} per call";
 
     /// <inheritdoc/>
+    protected override bool IsResumable => true;
+
+    /// <inheritdoc/>
     protected override Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var currentFingerprint = ComputeFingerprint(_tool);

@@ -156,6 +156,28 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
 
         // The result was delivered, so the next identical call is a new call.
         Assert.Equal("served 2\nCost: 0.01 USDC.", await CallSuccessfullyAsync(client, "call_tool", Call("slow")));
+
+        // A cancellation that crosses the response means that the client discarded the result. A client without a run header then also lacks its run ID.
+        await using var unnamed = await ConnectAsync(null);
+        var served = 2;
+        foreach (var sender in new[] { client, unnamed })
+        {
+            var (id, arguments) = (new RequestId("crossed"), new Dictionary<string, object?>(Call("slow")) { ["arguments"] = new { number = served } });
+            var parameters = JsonSerializer.SerializeToNode(new { name = "call_tool", arguments });
+            await sender.SendRequestAsync(
+                new JsonRpcRequest
+                {
+                    Id = id,
+                    Method = RequestMethods.ToolsCall,
+                    Params = parameters,
+                }
+            );
+            await sender.SendNotificationAsync(NotificationMethods.CancelledNotification, new CancelledNotificationParams { RequestId = id });
+            var repeat = await CallSuccessfullyAsync(sender, "call_tool", arguments);
+            Assert.StartsWith($"served {++served}\n", repeat, StringComparison.Ordinal);
+            Assert.Contains("Nothing was run or paid again", repeat, StringComparison.Ordinal);
+            Assert.StartsWith($"served {++served}\n", await CallSuccessfullyAsync(sender, "call_tool", arguments), StringComparison.Ordinal);
+        }
     }
 
     [ThoroughFact]

@@ -43,6 +43,19 @@ public sealed class McpStdioProxyTests(PaidPeerFixture seller) : IClassFixture<P
         Assert.False(File.Exists(Path.Combine(_directory.FullName, PeerLocation.UrlFileName)), "The initialize response waited for the peer to start.");
         Assert.Contains("1 USDC left", await StatusAsync(), StringComparison.Ordinal);
 
+        // The cancellation of a call that was already answered reaches the peer before the repeat does.
+        await CallAsync("remember", new() { ["note"] = "Quokkas smile." });
+        await _proxy.StandardInput.WriteLineAsync($$$"""{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":{{{_id}}}}}""");
+        var repeat = await SendRequestAsync(
+            "tools/call",
+            new()
+            {
+                ["name"] = "remember",
+                ["arguments"] = new JsonObject { ["note"] = "Quokkas smile." },
+            }
+        );
+        Assert.Contains("Nothing was run or paid again", repeat.ToJsonString(), StringComparison.Ordinal);
+
         var before = await _api.CallAsync(new NodeInfo());
         await KillPeerAsync();
 

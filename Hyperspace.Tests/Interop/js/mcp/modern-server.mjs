@@ -10,6 +10,7 @@ const [transport, legacy, delay = "0"] = process.argv.slice(2);
 await new Promise((resolve) => setTimeout(resolve, Number(delay)));
 
 let cancelled = 0;
+let hanging = 0;
 const make = () => {
   const server = new McpServer({ name: "modern", version: "1" }, { capabilities: { tools: {} } });
   server.registerTool("letters", { description: "Two letters.", inputSchema: z.object({}), outputSchema: z.array(z.string()) }, async () => ({
@@ -19,8 +20,10 @@ const make = () => {
   // Over HTTP, the server also requires the region as a header.
   server.registerTool("forecast", { description: "Of a region.", inputSchema: z.object({ region: z.string().meta({ "x-mcp-header": "Region" }) }) }, async ({ region }) => ({ content: [{ type: "text", text: `${region}: rain` }] }));
   server.registerTool("hang", { description: "Never answers.", inputSchema: z.object({}) }, (_, context) => new Promise((resolve) => {
+    hanging++;
     context.mcpReq.signal.addEventListener("abort", () => { cancelled++; resolve({ content: [] }); });
   }));
+  server.registerTool("hanging", { description: "How many calls of hang arrived.", inputSchema: z.object({}) }, async () => ({ content: [{ type: "text", text: `${hanging}` }] }));
   server.registerTool("cancelled", { description: "How many calls of hang were cancelled.", inputSchema: z.object({}) }, async () => ({ content: [{ type: "text", text: `${cancelled}` }] }));
   return server;
 };

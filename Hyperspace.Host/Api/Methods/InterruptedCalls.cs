@@ -1,0 +1,224 @@
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Microsoft.Extensions.Hosting;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>
+/// Makes the tool calls of API clients, and tracks the calls whose result did not reach the client. A repeat of such a call gets that result without paying
+/// again. A call that is not repeated within <see cref="ToolCommands.RetryWindow"/> is canceled. This type is thread-safe.
+/// </summary>
+internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHostApplicationLifetime lifetime)
+{
+    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly List<Call> _interrupted = [];
+
+    // The number of clients that are waiting for each idempotency key.
+    private readonly Dictionary<(string Session, string Key), int> _waiting = [];
+
+    /// <summary>The number of calls that are waiting for a repeat.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _interrupted.Count;
+            }
+        }
+    }
+
+    private CancellationToken Stopping => lifetime.ApplicationStopped;
+
+    /// <summary>Calls a tool, or returns the result of an identical call that was interrupted.</summary>
+    /// <param name="invoke">The call.</param>
+    /// <param name="cancellationToken">A token that is canceled when the client disconnects or cancels the call.</param>
+    /// <exception cref="JsonRpcException">The call was refused or timed out.</exception>
+    public async Task<InvocationResult> InvokeAsync(ToolCommands.Invoke invoke, CancellationToken cancellationToken)
+    {
+        var earlier = Take(invoke);
+        if (invoke.IdempotencyKey is { } key)
+        {
+            return await InvokeWithKeyAsync(invoke, (invoke.SessionId.Value, key), cancellationToken);
+        }
+
+        if (earlier is { Result: { } pending })
+        {
+            await WaitAsync(earlier, cancellationToken);
+
+            // A failure that cost nothing, such as the cancellation itself, must not prevent a new attempt.
+            if (pending.IsCompletedSuccessfully && await pending is { Ok: true } or { Cost.IsZero: false })
+            {
+                return await pending;
+            }
+        }
+
+        invoke = invoke with { CallId = Guid.CreateVersion7().ToString("N") };
+        var result = AskAsync(invoke, CancellationToken.None);
+        await WaitAsync(new Call(invoke, result), cancellationToken);
+        return await result;
+    }
+
+    private static bool IsUnresolved(JsonRpcException error) => error.StableCode is ErrorCodes.Timeout or ErrorCodes.PaymentPending;
+
+    // The session stores the result of a call with a key, so only the cancellation is left to this class.
+    private async Task<InvocationResult> InvokeWithKeyAsync(ToolCommands.Invoke invoke, (string, string) key, CancellationToken cancellationToken)
+    {
+        var mayBeRunning = true;
+        AddWaiting(key, 1);
+        try
+        {
+            var result = await AskAsync(invoke, cancellationToken);
+            mayBeRunning = result.IsLost;
+            return result;
+        }
+        catch (JsonRpcException e) when (!IsUnresolved(e))
+        {
+            mayBeRunning = false;
+            throw;
+        }
+        finally
+        {
+            // The tool keeps running as long as any client waits for it.
+            if (AddWaiting(key, -1) == 0 && mayBeRunning)
+            {
+                Retain(new Call(invoke, null));
+            }
+        }
+    }
+
+    private Task<InvocationResult> AskAsync(ToolCommands.Invoke invoke, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, invoke.Timeout + TimeoutMargin, cancellationToken);
+
+    /// <summary>Waits until a call has ended. If the client gives up first, retains the call and throws.</summary>
+    private async Task WaitAsync(Call call, CancellationToken cancellationToken)
+    {
+        await ((Task)call.Result!).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (cancellationToken.IsCancellationRequested)
+        {
+            Retain(new Call(call.Command, call.Result));
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    private int AddWaiting((string, string) key, int change)
+    {
+        lock (_gate)
+        {
+            var count = _waiting[key] = _waiting.GetValueOrDefault(key) + change;
+            if (count == 0)
+            {
+                _waiting.Remove(key);
+            }
+
+            return count;
+        }
+    }
+
+    private Call? Take(ToolCommands.Invoke repeat)
+    {
+        lock (_gate)
+        {
+            var call = _interrupted.Count == 0 ? null : _interrupted.Find(call => call.IsRepeatedBy(repeat));
+            if (call is not null)
+            {
+                _interrupted.Remove(call);
+                call.Removed.SetResult();
+            }
+
+            return call;
+        }
+    }
+
+    private void Retain(Call call)
+    {
+        // The timers start before the call is listed, so that they measure the time since the interruption.
+        var expiry = ExpireAsync(call);
+        lock (_gate)
+        {
+            if (_interrupted.Count == ApiLimits.MaxInterruptedCalls)
+            {
+                _interrupted[0].Removed.SetResult();
+                _interrupted.RemoveAt(0);
+            }
+
+            if (!expiry.IsCompleted)
+            {
+                _interrupted.Add(call);
+            }
+        }
+    }
+
+    /// <summary>Cancels a call unless it is repeated in time, and later discards its result.</summary>
+    private async Task ExpireAsync(Call call)
+    {
+        var (since, removed) = (time.GetTimestamp(), call.Removed.Task);
+        for (var wait = ToolCommands.RetryWindow; time.GetElapsedTime(since) < ApiLimits.InterruptedCallRetention; wait *= 2)
+        {
+            await removed.WaitAsync(wait, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (Stopping.IsCancellationRequested || removed.IsCompleted || await TryCancelAsync(call))
+            {
+                break;
+            }
+        }
+
+        if (call.Result is not null && ApiLimits.InterruptedCallRetention - time.GetElapsedTime(since) is { Ticks: > 0 } rest)
+        {
+            await removed.WaitAsync(rest, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        lock (_gate)
+        {
+            _interrupted.Remove(call);
+        }
+    }
+
+    /// <summary>Cancels a call. Returns false if the cancellation must be retried, because the provider did not respond.</summary>
+    private async Task<bool> TryCancelAsync(Call call)
+    {
+        try
+        {
+            if (call.Command.CallId is { } id)
+            {
+                (await actors.GetAsync<ActorKeys.Tools>(Stopping)).Tell(new ToolCommands.Abort(call.Command.SessionId, id), ActorRefs.NoSender);
+            }
+            else
+            {
+                await AskAsync(call.Command with { CancelsEarlierCall = true, Timeout = CancelTimeout }, Stopping);
+            }
+
+            return true;
+        }
+        catch (JsonRpcException e)
+        {
+            return !IsUnresolved(e) && e.StableCode is not (ErrorCodes.PeerUnreachable or ErrorCodes.RateLimited);
+        }
+        catch (OperationCanceledException) when (Stopping.IsCancellationRequested)
+        {
+            return true;
+        }
+    }
+
+    /// <param name="command">The command that started the call.</param>
+    /// <param name="result">The pending result, or null if the call has an idempotency key.</param>
+    private sealed class Call(ToolCommands.Invoke command, Task<InvocationResult>? result)
+    {
+        public ToolCommands.Invoke Command => command;
+
+        public Task<InvocationResult>? Result => result;
+
+        /// <summary>Completes when the call is repeated or evicted.</summary>
+        public TaskCompletionSource Removed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public bool IsRepeatedBy(ToolCommands.Invoke other) =>
+            (command.SessionId, command.IdempotencyKey, command.ToolId, command.Params, command.Folder)
+            == (other.SessionId, other.IdempotencyKey, other.ToolId, other.Params, other.Folder);
+    }
+}

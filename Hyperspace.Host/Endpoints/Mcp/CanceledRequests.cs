@@ -1,0 +1,193 @@
+using System.Buffers;
+using System.Text.Json;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Microsoft.AspNetCore.Http;
+using ModelContextProtocol.Protocol;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>
+/// Tracks the recent MCP tool calls that have side effects, so that the repeat of a canceled call gets the first call's result. A cancellation can cross the
+/// response, which the client then discards, so a call is tracked briefly after it has ended. This type is thread-safe.
+/// </summary>
+internal sealed class CanceledRequests(TimeProvider time)
+{
+    private const int MaxNotificationBytes = 4096;
+    private const string RepeatNote =
+        "This is the result of the identical call that was canceled. Nothing was run or paid again. To run the call again, repeat it once more.";
+    private static readonly TimeSpan LateCancellationWindow = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly List<TrackedCall> _calls = [];
+
+    /// <summary>Applies the cancellation that an HTTP request may contain. The SDK cannot do this, because a stateless server has no list of calls.</summary>
+    /// <param name="request">The request. Its body is not consumed.</param>
+    /// <param name="client">The run ID in the request's headers, if any.</param>
+    public async Task InspectAsync(HttpRequest request, string? client)
+    {
+        if (request.ContentLength > MaxNotificationBytes)
+        {
+            return;
+        }
+
+        var read = await request.BodyReader.ReadAtLeastAsync(MaxNotificationBytes, request.HttpContext.RequestAborted);
+        var requestId = read.Buffer.Length < MaxNotificationBytes ? ReadCanceledId(read.Buffer.ToArray()) : null;
+        request.BodyReader.AdvanceTo(read.Buffer.Start);
+        if (requestId is not null)
+        {
+            Cancel(client, requestId);
+        }
+    }
+
+    /// <summary>Removes and returns the canceled call that a new call repeats, or returns null if there is none.</summary>
+    /// <param name="client">The run ID in the request's headers, if any.</param>
+    /// <param name="signature">The tool's name and arguments.</param>
+    public TrackedCall? Take(string? client, string signature)
+    {
+        lock (_gate)
+        {
+            _calls.RemoveAll(IsExpired);
+            var call = _calls.Find(call => call.Canceled.Task.IsCompleted && (call.Client, call.Signature) == (client, signature));
+            return call is not null && _calls.Remove(call) ? call : null;
+        }
+    }
+
+    /// <summary>Executes a call, unless the canceled call that it repeats succeeds.</summary>
+    /// <param name="call">The new call.</param>
+    /// <param name="earlier">The result of <see cref="Take"/>.</param>
+    /// <param name="execute">Executes the call. The token is canceled when the client cancels the call or disconnects.</param>
+    /// <param name="cancellationToken">A token that is canceled when the client disconnects.</param>
+    public async Task<CallToolResult> RunAsync(
+        TrackedCall call,
+        TrackedCall? earlier,
+        Func<CancellationToken, Task<CallToolResult>> execute,
+        CancellationToken cancellationToken
+    )
+    {
+        lock (_gate)
+        {
+            if (_calls.Count == ApiLimits.MaxInterruptedCalls)
+            {
+                _calls.RemoveAt(Math.Max(0, _calls.FindIndex(old => old.EndedAt is not null && !old.Canceled.Task.IsCompleted)));
+            }
+
+            _calls.Add(call);
+        }
+
+        using var disconnect = cancellationToken.Register(() => call.Canceled.TrySetResult());
+        var running = ExecuteAsync(call, earlier, execute);
+        return await Task.WhenAny(running, call.Canceled.Task) == running && !running.IsCanceled
+            ? await running
+            : new CallToolResult { Content = [new TextContentBlock { Text = "The call was canceled. Repeat it to get its result." }], IsError = true };
+    }
+
+    private static string? ReadCanceledId(byte[] body)
+    {
+        if (body.AsSpan().IndexOf("cancelled"u8) < 0)
+        {
+            return null;
+        }
+
+        try
+        {
+            using var message = StrictJson.Parse(body);
+            return message.RootElement.FindString("method") == NotificationMethods.CancelledNotification
+                ? message.RootElement.FindMember("params")?.FindMember("requestId")?.ToString()
+                : null;
+        }
+        catch (JsonException)
+        {
+            // The SDK rejects the same body with a parse error.
+            return null;
+        }
+    }
+
+    private static CallToolResult Copy(CallToolResult result, params ContentBlock[] notes) =>
+        new()
+        {
+            Content = [.. result.Content, .. notes],
+            StructuredContent = result.StructuredContent,
+            IsError = result.IsError,
+            Meta = result.Meta,
+        };
+
+    private async Task<CallToolResult> ExecuteAsync(TrackedCall call, TrackedCall? earlier, Func<CancellationToken, Task<CallToolResult>> execute)
+    {
+        CallToolResult? result = null;
+        try
+        {
+            if (earlier is not null && (result = await earlier.Result.Task) is not null)
+            {
+                return Copy(result, new TextContentBlock { Text = RepeatNote });
+            }
+
+            using var cancel = new CancellationTokenSource();
+            var running = execute(cancel.Token);
+            if (await Task.WhenAny(running, call.Canceled.Task) != running)
+            {
+                await cancel.CancelAsync();
+            }
+
+            return Copy(result = await running);
+        }
+        finally
+        {
+            call.Result.SetResult(result?.IsError == true ? null : result);
+            lock (_gate)
+            {
+                call.EndedAt = time.GetTimestamp();
+            }
+        }
+    }
+
+    private void Cancel(string? client, string requestId)
+    {
+        lock (_gate)
+        {
+            // Clients without a run header can use the same request ID, and none of them may cancel another's call.
+            var matches = _calls.FindAll(call => (call.Client, call.RequestId) == (client, requestId) && !IsExpired(call));
+            var canceled = matches.FindAll(call => call.EndedAt is null) switch
+            {
+                [] => matches.LastOrDefault(),
+                [var running] => running,
+                _ => null,
+            };
+            canceled?.Canceled.TrySetResult();
+        }
+    }
+
+    private bool IsExpired(TrackedCall call) =>
+        call.EndedAt is { } ended
+        && time.GetElapsedTime(ended) > (call.Canceled.Task.IsCompleted ? ApiLimits.InterruptedCallRetention : LateCancellationWindow);
+
+    /// <summary>A tool call of an MCP client.</summary>
+    /// <param name="client">The run ID in the request's headers, if any.</param>
+    /// <param name="requestId">The JSON-RPC ID of the request.</param>
+    /// <param name="signature">The tool's name and arguments.</param>
+    /// <param name="run">The run that the call belongs to.</param>
+    internal sealed class TrackedCall(string? client, string requestId, string signature, AgentRun run)
+    {
+        /// <summary>The run ID in the request's headers, if any.</summary>
+        public string? Client => client;
+
+        /// <summary>The JSON-RPC ID of the request.</summary>
+        public string RequestId => requestId;
+
+        /// <summary>The tool's name and arguments.</summary>
+        public string Signature => signature;
+
+        /// <summary>The run that the call belongs to.</summary>
+        public AgentRun Run => run;
+
+        /// <summary>Completes when the client cancels the call or disconnects.</summary>
+        public TaskCompletionSource Canceled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>Completes with the call's result, or with null if the call did not succeed.</summary>
+        public TaskCompletionSource<CallToolResult?> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>The timestamp at which the call ended, or null while it is running.</summary>
+        public long? EndedAt { get; set; }
+    }
+}

@@ -1,0 +1,282 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.Methods;
+using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Tasks;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Tools.Invocation;
+
+/// <summary>Tests with two full peers that a call or step that is interrupted ends with either its result or its price.</summary>
+public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixture seller, McpServersFixture servers)
+    : IClassFixture<PeerProcessFixture>,
+        IClassFixture<PaidPeerFixture>,
+        IClassFixture<McpServersFixture>,
+        IAsyncLifetime
+{
+    private const decimal Price = 0.001m;
+    private string _session = "";
+    private decimal _earned;
+
+    public async Task InitializeAsync()
+    {
+        await CallAsync(buyer, "node.connect", new { multiaddr = seller.Peer.Address.ToString() });
+        await CallAsync(buyer, "trust.set", new { peerId = seller.Peer.PeerId });
+        _session = (string)(await CallAsync(buyer, "state.begin", new { budget = new { max = 1 } }))["id"]!;
+        _earned = await GetEarnedAsync();
+    }
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Repeat_after_a_disconnect_is_not_paid_again_but_a_deliberate_repeat_is(bool hasFinished)
+    {
+        var (calls, served) = (buyer.Services.GetRequiredService<InterruptedCalls>(), seller.Tool.Served);
+        var call = new
+        {
+            toolId = $"{seller.PeerId}/count",
+            sessionId = _session,
+            maxPrice = Price,
+            timeoutMs = HangGuard.Milliseconds,
+        };
+        using var gate = seller.Tool.Close();
+        using var disconnect = new CancellationTokenSource();
+        var first = buyer.Http.PostAsJsonAsync(
+            "rpc",
+            new
+            {
+                jsonrpc = "2.0",
+                id = 1,
+                method = "tool.invoke",
+                @params = call,
+            },
+            disconnect.Token
+        );
+        await gate.Reached;
+        await disconnect.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+        await Eventually.TrueAsync(() => calls.Count == 1);
+        if (hasFinished)
+        {
+            gate.Open();
+            await WaitForSpentAsync(Price);
+        }
+
+        var repeat = CallAsync(buyer, "tool.invoke", call);
+        await Eventually.TrueAsync(() => calls.Count == 0);
+        gate.Open();
+        Assert.Equal($"served {served + 1}", (string)(await repeat)["content"]!);
+        Assert.Equal($"served {served + 2}", (string)(await CallAsync(buyer, "tool.invoke", call))["content"]!);
+        await WaitForSpentAsync(2 * Price);
+    }
+
+    [Theory]
+    [InlineData("count", null)]
+    [InlineData("count", "key")]
+    [InlineData("free", "key")]
+    [InlineData("own", "key")]
+    public async Task Call_that_is_not_repeated_is_canceled_and_costs_nothing(string name, string? key)
+    {
+        var provider = new { type = "http", url = seller.Tool.Url };
+        var tool = name switch
+        {
+            "own" => (string)
+                (
+                    await CallAsync(
+                        buyer,
+                        "tool.register",
+                        new
+                        {
+                            name,
+                            description = "Counts.",
+                            inputSchema = new { type = "object" },
+                            provider,
+                        }
+                    )
+                )["toolId"]!,
+            _ => await seller.RegisterAsync(name, name == "free" ? 0 : Price),
+        };
+        var time = new FakeTimeProvider();
+        var calls = ActivatorUtilities.CreateInstance<InterruptedCalls>(buyer.Services, time);
+        var invoke = new ToolCommands.Invoke(new(tool), "{}", new(_session), TimeSpan.FromMinutes(10))
+        {
+            IdempotencyKey = key,
+            MaxPrice = new ToolPrice(Amount.MicroUsdc(1000)),
+        };
+        using var gate = seller.Tool.Close();
+        using var disconnect = new CancellationTokenSource();
+        var call = calls.InvokeAsync(invoke, disconnect.Token);
+        await gate.Reached;
+        await disconnect.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+
+        time.Advance(ToolCommands.RetryWindow);
+        await Eventually.PollAsync(GetSessionAsync, session => session["trace"]!.ToJsonString().Contains("The tool was stopped", StringComparison.Ordinal));
+        await WaitForSpentAsync(0);
+    }
+
+    [Fact]
+    public async Task Hung_step_is_refunded_so_that_a_budget_of_one_price_pays_for_the_next_attempt()
+    {
+        var attempts = 0;
+        await using var agent = await TaskAgent.ServeAsync(
+            seller.Peer.Api,
+            seller.Peer.Token,
+            "hangs-once",
+            (_, _) => Task.FromResult<JsonNode?>(Interlocked.Increment(ref attempts) == 1 ? null : (JsonNode)"done"),
+            (double)Price
+        );
+        var plan = new
+        {
+            steps = new[]
+            {
+                new
+                {
+                    id = "a",
+                    taskType = "hangs-once",
+                    timeoutMs = CountingTool.ShortDeadlineMs,
+                },
+            },
+        };
+        var task = await CallAsync(
+            buyer,
+            "recursive.run",
+            new
+            {
+                task = "x",
+                sessionId = _session,
+                budget = Price,
+                plan,
+            }
+        );
+        Assert.Equal(("done", Price), ((string?)task["output"], (decimal)task["spent"]!));
+        Assert.NotEmpty(agent.Cancelled);
+        await WaitForSpentAsync(Price);
+    }
+
+    [Fact]
+    public async Task Task_that_times_out_is_refunded()
+    {
+        await using var agent = await TaskAgent.ServeAsync(
+            seller.Peer.Api,
+            seller.Peer.Token,
+            "hangs",
+            (_, _) => Task.FromResult<JsonNode?>(null),
+            (double)Price
+        );
+        var task = await CallAsync(
+            buyer,
+            "recursive.run",
+            new
+            {
+                task = "x",
+                taskType = "hangs",
+                sessionId = _session,
+                timeoutMs = CountingTool.ShortDeadlineMs,
+            }
+        );
+        Assert.StartsWith("TIMEOUT", (string?)task["error"], StringComparison.Ordinal);
+        await WaitForSpentAsync(0, task);
+    }
+
+    [SkippableFact]
+    public async Task Canceled_plan_cancels_the_call_in_the_MCP_server_of_another_peer_and_is_refunded()
+    {
+        var spec = servers.Node("modern-server.mjs", "stdio", "serve");
+        var tools = new[] { "hang", "hanging", "cancelled" };
+        await CallAsync(
+            seller.Peer,
+            "bridge.registerMCPServer",
+            new
+            {
+                url = spec.Url,
+                args = spec.Args,
+                noSandbox = true,
+                price = Price,
+                tools,
+            }
+        );
+        var plan = new
+        {
+            steps = new[]
+            {
+                new
+                {
+                    id = "a",
+                    tool = $"{seller.PeerId}/modern.hang",
+                    input = new { },
+                },
+            },
+        };
+        var task = await CallAsync(
+            buyer,
+            "recursive.run",
+            new
+            {
+                task = "x",
+                sessionId = _session,
+                wait = false,
+                plan,
+            }
+        );
+        var polls = 0;
+        await Eventually.TrueAsync(() => IsCountedAsync("hanging"));
+        await CallAsync(buyer, "recursive.cancel", new { taskId = (string)task["taskId"]! });
+        await Eventually.TrueAsync(() => IsCountedAsync("cancelled"));
+        _earned += polls * Price;
+        await WaitForSpentAsync(0, task);
+
+        // Each poll has its own session, because a session refuses repeated calls.
+        async Task<bool> IsCountedAsync(string counter)
+        {
+            polls++;
+            var sessionId = (string)(await CallAsync(buyer, "state.begin", new { budget = new { max = 1 } }))["id"]!;
+            var result = await CallAsync(
+                buyer,
+                "tool.invoke",
+                new
+                {
+                    toolId = $"{seller.PeerId}/modern.{counter}",
+                    sessionId,
+                    maxPrice = Price,
+                }
+            );
+            return (string)result["content"]! == "1";
+        }
+    }
+
+    private static async Task<JsonNode> CallAsync(PeerProcessFixture peer, string method, object parameters)
+    {
+        var reply = await peer.CallAsync(method, JsonSerializer.SerializeToNode(parameters)!.AsObject());
+        return reply["result"] ?? throw new InvalidOperationException(reply.ToJsonString());
+    }
+
+    private Task<JsonNode> GetSessionAsync() => CallAsync(buyer, "state.get", new { sessionId = _session });
+
+    private async Task<decimal> GetEarnedAsync() =>
+        (await CallAsync(seller.Peer, "micropayments.channel.list", new { })).AsArray().Sum(channel => (decimal)channel!["spent"]!);
+
+    /// <summary>Waits until the buyer's session, the seller's channel and the task agree on the amount.</summary>
+    private async Task WaitForSpentAsync(decimal amount, JsonNode? task = null)
+    {
+        await Eventually.PollAsync(GetSessionAsync, session =>
+            ((decimal)session["budget"]!["spent"]!, (decimal)session["budget"]!["reserved"]!) == (amount, 0)
+        );
+        await Eventually.PollAsync(GetEarnedAsync, earned => earned == _earned + amount);
+        if (task is not null)
+        {
+            await Eventually.PollAsync(
+                () => CallAsync(buyer, "recursive.get", new { taskId = (string)task["taskId"]! }),
+                view => (decimal)view["spent"]! == amount
+            );
+        }
+    }
+}
