@@ -39,13 +39,18 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     /// <param name="available">The unreserved part of the task's budget, or null if the whole remaining budget may be assumed.</param>
     public async Task<Reply<StepRouted>> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined, Amount? available = null)
     {
+        if (step is { Question: not null, Worker: { } asker })
+        {
+            return RouteAnswer(state, step, asker, declined);
+        }
+
         var (input, refusal) = StepInput.Resolve(step.Step.Input, state.GetStepOutput);
         if (input is null)
         {
             return refusal!;
         }
 
-        if (step.Step.Kind == StepKind.Plan)
+        if (step.Step.Kind is StepKind.Plan or StepKind.Approval)
         {
             return new StepRouted(null, input);
         }
@@ -185,7 +190,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>
-    /// Runs the plan that is nested in a step as a subtask, and waits for the outcome. If the subtask already exists, waits for it instead of starting another.
+    /// Runs the plan that is nested in a step as a subtask, unless the subtask already exists. Waits until the subtask ends or its questions change.
     /// </summary>
     public async Task<Reply<TaskView>> RunSubtaskAsync(TaskState state, StepState step)
     {
@@ -193,6 +198,13 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         if (plan is null)
         {
             return refusal!;
+        }
+
+        var (earlier, unreadable) =
+            step.Attempt == 1 ? await FindEarlierSubtaskAsync(state.Begun.Request.ResumedFrom, step.Step.Id).ConfigureAwait(false) : default;
+        if (unreadable is not null)
+        {
+            return unreadable;
         }
 
         var subtaskId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
@@ -205,15 +217,54 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             Sharing = TaskSharing.Default with { Folder = state.Begun.Request.Sharing.Folder },
             Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
             Traceparent = state.Begun.Request.Traceparent,
+            ResumedFrom = earlier?.Id,
         };
-        return
-            await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(subtaskId, request), GracePeriod).ConfigureAwait(false)
-                is { IsRefused: true } refused
+        var run = new TaskCommands.Run(subtaskId, request) { EarlierSteps = earlier?.Steps ?? [] };
+        var wait = new TaskMessages.WaitForQuestions(subtaskId, step.SubtaskQuestions?.Version ?? 0);
+        return await services.AskAsync<ActorKeys.Tasks, TaskView>(run, GracePeriod).ConfigureAwait(false) is { IsRefused: true } refused
             ? refused
-            : await services
-                .AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(subtaskId), remaining + TaskLimits.DeadlineGracePeriod)
-                .ConfigureAwait(false);
+            : await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, remaining + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
     }
+
+    /// <summary>Sends an answer to the subtask that asked.</summary>
+    public Task<Reply<TaskView>> ForwardAsync(TaskCommands.Answer answer) => services.AskAsync<ActorKeys.Tasks, TaskView>(answer, GracePeriod);
+
+    // Finds the last subtask that ran a step's nested plan, in the chain of tasks that a task resumes.
+    private async Task<(TaskView? Subtask, Refusal? Refusal)> FindEarlierSubtaskAsync(TaskId? resumed, string stepId)
+    {
+        while (resumed is { } id)
+        {
+            var task = await GetAsync(id).ConfigureAwait(false);
+            var step = task.Value?.Steps.First(s => s.Id == stepId);
+            var found = step?.Subtask is { } subtaskId ? await GetAsync(subtaskId).ConfigureAwait(false) : task;
+            if (found.Refusal is { Code: not ErrorCodes.NotFound } refusal)
+            {
+                return (null, refusal);
+            }
+
+            if (step?.Subtask is not null && found.Value is { } subtask)
+            {
+                // An output that the step's schema rejected would be rejected again.
+                return (step.Status == WorkStatus.Failed && subtask.Status == WorkStatus.Completed ? null : subtask, null);
+            }
+
+            resumed = task.Value?.Request.ResumedFrom;
+        }
+
+        return default;
+
+        Task<Reply<TaskView>> GetAsync(TaskId task) => services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(task), GracePeriod);
+    }
+
+    // The worker declined the call that carried an answer. No other worker can use that answer.
+    private static Reply<StepRouted> RouteAnswer(TaskState state, StepState step, ToolId asker, IReadOnlySet<ToolId> declined) =>
+        declined.Contains(asker)
+            ? new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, $"The worker declined the answer. {step.Error?.ToErrorText()}")
+            : new StepRouted(
+                asker,
+                WorkerInput.WithWorkId(step.Input!, TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value),
+                step.PriceMicro is { } price ? new Amount(price, step.Cost.Currency) : null
+            );
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
 
@@ -247,7 +298,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return stepBudget < remaining ? stepBudget : remaining;
         }
 
-        var unfinishedSteps = (ulong)state.Steps.Count(s => s.Status is WorkStatus.Waiting or WorkStatus.Working);
+        var unfinishedSteps = (ulong)state.Steps.Count(s => s.Step.Kind != StepKind.Approval && s.Status is not (WorkStatus.Completed or WorkStatus.Failed));
         return step.Step.Kind == StepKind.Plan && unfinishedSteps > 1
             ? new Amount(remaining.MicroUnits / 10 * 9 / unfinishedSteps, remaining.Currency)
             : remaining;

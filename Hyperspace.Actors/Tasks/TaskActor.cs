@@ -34,11 +34,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private readonly TaskBudget _budget;
     private readonly StepExecutor _executor;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly List<IActorRef> _runCallers = [];
-    private readonly List<IActorRef> _waiters = [];
-    private readonly HashSet<IActorRef> _watchers = [];
+    private readonly TaskSubscribers _subscribers;
     private readonly Dictionary<(string StepId, int Attempt), CancellationTokenSource> _heartbeats = [];
-    private bool _hasNotifiedWaiters;
     private Activity? _trace;
     private TaskExecution _execution;
 
@@ -46,13 +43,16 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         : base(GetPersistenceId(id), Journals.Default)
     {
         (_id, _services, _budget, _executor) = (new TaskId(id), services, budget, executor);
-        _execution = new TaskExecution(_id);
+        (_execution, _subscribers) = (new TaskExecution(_id), new TaskSubscribers(CreateReply));
         Recover<ITaskEvent>(Apply);
         Recover<RecoveryCompleted>(_ => OnRecovered());
 
-        Command<TaskCommands.Run>(run => Execute(_execution.Run(run.Request)));
+        Command<TaskCommands.Run>(run => Execute(_execution.Run(run.Request, run.EarlierSteps)));
         Command<TaskCommands.Get>(_ => Sender.Tell(CreateReply()));
-        Command<TaskCommands.Wait>(_ => Wait());
+        Command<TaskCommands.Wait>(_ => _subscribers.AddWaiter(Sender, _execution.State, state => !state.Questions.IsEmpty));
+        Command<TaskMessages.WaitForQuestions>(m => _subscribers.AddWaiter(Sender, _execution.State, state => state.QuestionsVersion > m.Version));
+        Command<TaskCommands.Answer>(m => Execute(_execution.Answer(m.StepId, m.Input, Now), Sender));
+        Command<SubtaskAnswered>(m => Execute(_execution.OnSubtaskAnswered(m.Forward, m.Reply), Sender));
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
         Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
@@ -61,10 +61,14 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<StepDue>(m => Execute(_execution.OnStepDue(m.StepId, m.Attempt)));
         Command<AlternativeSearched>(m => Execute(_execution.OnAlternativeSearched(m.StepId, m.Attempt, m.IsFound, Now)));
         Command<CallEnded>(m => Execute(_execution.OnCallEnded(m.StepId, m.Attempt, m.Reply, Now)));
-        Command<TaskMessages.Resume>(_ => Execute(_execution.CloseStaleListEntry(Now)));
+        Command<TaskMessages.Resume>(_ =>
+        {
+            ReportQuestions();
+            Execute(_execution.CloseStaleListEntry(Now));
+        });
         Command<TaskMessages.Progressed>(m => Execute(_execution.OnProgressed(m.StepId, m.Peer, m.Progress)));
         Command<BudgetResolved>(m => Execute(_execution.OnBudgetResolved(m.Request, Now)));
-        Command<FundingCompleted>(m => Execute(_execution.OnFunded(m.Refusal, _runCallers.Count > 0, Now)));
+        Command<FundingCompleted>(m => Execute(_execution.OnFunded(m.Refusal, _subscribers.HasRunCallers, Now)));
         Command<RouteCompleted>(m => Execute(_execution.OnRouted(m.StepId, m.Route, Now)));
         Command<ToolReplied>(m => Execute(_execution.OnToolReplied(m.StepId, m.Attempt, m.Reply, Now)));
         Command<SubtaskReplied>(m => Execute(_execution.OnSubtaskReplied(m.StepId, m.Attempt, m.Reply, Now)));
@@ -75,11 +79,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<DeadlinePassed>(_ => Execute(_execution.OnDeadlinePassed(Now)));
         Command<SettlementCompleted>(m => Execute(_execution.OnSettled(m.Settlement)));
         Command<SettlingDelayed>(m => Execute(_execution.OnSettlementDelayed(m.Spent)));
-        Command<Terminated>(terminated =>
-        {
-            // Use a block body. A handler that returns false leaves Terminated unhandled, which would stop this actor when a watcher stops.
-            _watchers.Remove(terminated.ActorRef);
-        });
+        Command<Terminated>(terminated => _subscribers.RemoveWatcher(terminated.ActorRef));
         Command<TaskListMessages.Acknowledged>(_ => { });
         Command<TrajectoryRecorded>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Task {0}: {1} {2}", _id, refusal.Code, refusal.Message));
@@ -112,22 +112,15 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         _stopping.Cancel();
         _stopping.Dispose();
         _trace?.Dispose();
-        foreach (var waiting in _runCallers.Concat(_waiters))
-        {
-            waiting.Tell(
-                new Refusal(
-                    ErrorCodes.PeerUnreachable,
-                    $"This peer is stopping. Task {_id} resumes when the peer restarts. Call recursive.get for its outcome."
-                )
-            );
-        }
-
+        _subscribers.NotifyFinal(
+            new Refusal(ErrorCodes.PeerUnreachable, $"This peer is stopping. Task {_id} resumes when the peer restarts. Call recursive.get for its outcome.")
+        );
         base.PostStop();
     }
 
     protected override void ReplyWriteFailed()
     {
-        ReplyToRunCallers(WriteFailedReply);
+        _subscribers.ReplyToRunCallers(WriteFailedReply);
         base.ReplyWriteFailed();
     }
 
@@ -145,7 +138,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     /// <summary>Stores the state machine's new state and performs the actions that it has queued for the task.</summary>
     /// <param name="decided">The state after the decision.</param>
-    /// <param name="waiter">A caller that waits for the final view once the decision is persisted, and receives the refusal if the write fails.</param>
+    /// <param name="waiter">A caller that receives the view once the decision is persisted, or the refusal if the write fails.</param>
     private void Execute(TaskExecution decided, IActorRef? waiter = null)
     {
         (_execution, var effects) = decided.TakeEffects();
@@ -215,6 +208,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             case TaskEffects.RunSubtask(var step):
                 PipeToSelf(_executor.RunSubtaskAsync(state, step), reply => new SubtaskReplied(step.Step.Id, step.Attempt, reply));
                 break;
+            case TaskEffects.ForwardAnswer forward:
+                _executor
+                    .ForwardAsync(forward.Answer)
+                    .PipeTo(Self, Sender, reply => new SubtaskAnswered(forward, reply), e => new SubtaskAnswered(forward, ReportException(e)));
+                break;
             case TaskEffects.CancelSteps(var steps):
                 CancelSteps(steps);
                 break;
@@ -247,16 +245,16 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 Sender.Tell(refusal ?? CreateReply());
                 break;
             case TaskEffects.AddRunCaller:
-                _runCallers.Add(Sender);
+                _subscribers.AddRunCaller(Sender);
                 break;
             case TaskEffects.ReplyToRunCallers(var refusal):
-                ReplyToRunCallers(refusal ?? CreateReply());
+                _subscribers.ReplyToRunCallers(refusal ?? CreateReply());
                 break;
             case TaskEffects.NotifyWaiters:
-                NotifyWaiters();
+                _subscribers.NotifyFinal(CreateReply());
                 break;
             case TaskEffects.NotifyWatchers:
-                NotifyWatchers();
+                _subscribers.NotifyChanged(state);
                 break;
             default:
                 throw new InvalidOperationException($"Unexpected task effect: {effect.GetType().Name}.");
@@ -265,7 +263,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void OnPersisted(TaskEffects.Persist write, IActorRef? waiter)
     {
-        if (write.Events is [TaskEvents.Begun])
+        if (write.Events is [TaskEvents.Begun, ..])
         {
             SetReceiveTimeout(IdleTimeout);
         }
@@ -275,12 +273,13 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportEnded(_id, ended.Status, ended.At), Self);
         }
 
+        ReportQuestions();
+        _subscribers.NotifyChanged(_execution.State!);
         if (waiter is not null)
         {
-            _waiters.Add(waiter);
+            _subscribers.AddWaiter(waiter, _execution.State, _ => true);
         }
 
-        NotifyWatchers();
         Execute(_execution.OnPersisted(write, Now));
     }
 
@@ -382,52 +381,21 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Wait()
-    {
-        if (_execution.State is null || _hasNotifiedWaiters)
-        {
-            Sender.Tell(CreateReply());
-        }
-        else
-        {
-            _waiters.Add(Sender);
-        }
-    }
-
     private void Watch()
     {
         Sender.Tell(CreateReply());
-        if (_execution.State is { Ended: null } && _watchers.Add(Sender))
+        if (_execution.State is { Ended: null } && _subscribers.AddWatcher(Sender))
         {
             Context.Watch(Sender);
         }
     }
 
-    private void ReplyToRunCallers(object reply)
+    // The task list does not persist this status, so the periodic resume message reports it again.
+    private void ReportQuestions()
     {
-        _runCallers.ForEach(caller => caller.Tell(reply));
-        _runCallers.Clear();
-    }
-
-    private void NotifyWaiters()
-    {
-        _hasNotifiedWaiters = true;
-        var view = CreateReply();
-        ReplyToRunCallers(view);
-        _waiters.ForEach(waiter => waiter.Tell(view));
-        _waiters.Clear();
-        _watchers.Clear();
-    }
-
-    private void NotifyWatchers()
-    {
-        if (_watchers.Count > 0)
+        if (_execution.State is { QuestionsVersion: > 0 } state)
         {
-            var view = CreateReply();
-            foreach (var watcher in _watchers)
-            {
-                watcher.Tell(view);
-            }
+            _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportQuestions(_id, !state.Questions.IsEmpty), Self);
         }
     }
 
@@ -456,6 +424,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private sealed record ToolReplied(string StepId, int Attempt, Reply<InvocationResult> Reply);
 
     private sealed record SubtaskReplied(string StepId, int Attempt, Reply<TaskView> Reply);
+
+    private sealed record SubtaskAnswered(TaskEffects.ForwardAnswer Forward, Reply<TaskView> Reply);
 
     private sealed record SettlementCompleted(TaskSettlement? Settlement);
 

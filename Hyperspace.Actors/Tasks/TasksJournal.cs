@@ -36,6 +36,15 @@ internal static class TasksJournal
                 m.HasError ? ErrorText.Parse(m.Error) : null,
                 new Amount(m.CostMicro, Currency.Parse(m.Currency)),
                 FromTicks(m.AtTicks)
+            )
+            {
+                Text = m.HasText ? m.Text : null,
+                Blocks = [.. m.Blocks],
+            })
+            .Map<TaskEvents.SubtaskAsked, SubtaskAskedV1>("task-subtask-asked:1", ToMessage, m => new TaskEvents.SubtaskAsked(
+                m.StepId,
+                m.Version,
+                [.. m.Questions.Select(q => new TaskQuestion(q.StepId, q.Text, q.HasData ? q.Data : null, q.IsApproval))]
             ))
             .Map<TaskEvents.Ended, TaskEndedV1>("task-ended:1", ToMessage, m => new TaskEvents.Ended(
                 (WorkStatus)m.Status,
@@ -80,6 +89,7 @@ internal static class TasksJournal
         SetIfNotNull(request.Audience?.Value, value => message.Audience = value);
         SetIfNotNull(request.Sharing.Audience?.Value, value => message.RunAudience = value);
         SetIfNotNull(request.Sharing.Folder, value => message.Folder = value);
+        SetIfNotNull(request.ResumedFrom?.Value, value => message.ResumedFrom = value);
         if (request.Sharing.Reward is { } reward)
         {
             message.Reward = reward;
@@ -111,6 +121,7 @@ internal static class TasksJournal
             ),
             Lineage = new TaskLineage([.. m.Path], m.MaxTasks, m.IsPrivate),
             Traceparent = m.HasTraceparent ? m.Traceparent : null,
+            ResumedFrom = m.HasResumedFrom ? new TaskId(m.ResumedFrom) : null,
         };
         return new TaskEvents.Begun(new TaskId(m.Id), request, budget, FromTicks(m.AtTicks));
     }
@@ -143,9 +154,31 @@ internal static class TasksJournal
             CostMicro = record.Cost.MicroUnits,
             Currency = record.Cost.Currency.ToString(),
             AtTicks = record.At.UtcTicks,
+            Blocks = { record.Blocks },
         };
         SetIfNotNull(record.Output, value => message.Output = value);
+        SetIfNotNull(record.Text, value => message.Text = value);
         SetIfNotNull(record.Error?.ToErrorText(), value => message.Error = value);
+        return message;
+    }
+
+    private static SubtaskAskedV1 ToMessage(TaskEvents.SubtaskAsked record) =>
+        new()
+        {
+            StepId = record.StepId,
+            Version = record.Version,
+            Questions = { record.Questions.Select(ToMessage) },
+        };
+
+    private static SubtaskAskedV1.Types.Question ToMessage(TaskQuestion question)
+    {
+        var message = new SubtaskAskedV1.Types.Question
+        {
+            StepId = question.StepId,
+            Text = question.Text,
+            IsApproval = question.IsApproval,
+        };
+        SetIfNotNull(question.Data, value => message.Data = value);
         return message;
     }
 

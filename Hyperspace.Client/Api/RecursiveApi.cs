@@ -5,8 +5,9 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends, unless the "wait" parameter
-/// is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget.
+/// Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends or has a question for
+/// recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost,
+/// including subtasks, never exceeds the budget.
 /// </summary>
 /// <param name="Task">The task, as a string or structured data.</param>
 /// <param name="TaskType">
@@ -16,7 +17,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>
 /// <param name="Budget">The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends.</param>
 /// <param name="TimeoutMs">The timeout for the whole task, in milliseconds.</param>
-/// <param name="Wait">Whether to wait for the task to end. If false, the call returns immediately, and you can poll recursive.get for the status.</param>
+/// <param name="Wait">Whether to wait for the task to end or ask. If false, the call returns immediately, and you can poll recursive.get.</param>
 /// <param name="Share">Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>
 /// <param name="Audience">
@@ -51,9 +52,43 @@ public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task) : IReq
 
 /// <summary>Returns the current state of a task.</summary>
 /// <param name="TaskId">The task ID.</param>
-/// <param name="Wait">Whether to wait for the task to end before returning.</param>
+/// <param name="Wait">Whether to wait until the task ends or has an open question.</param>
 [Method("recursive.get"), Repeatable]
 public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false) : IRequest<TaskResult>;
+
+/// <summary>
+/// Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied
+/// approval is final.
+/// </summary>
+/// <param name="TaskId">The task ID.</param>
+/// <param name="Input">The answer, as a string or structured data. An approval is answered with true, false, "yes" or "no".</param>
+/// <param name="StepId">The question's stepId. Required if the task has several open questions.</param>
+/// <param name="Wait">Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored.</param>
+[Method("recursive.answer")]
+public sealed record RecursiveAnswer(
+    [MaxLength(64)] string TaskId,
+    [MaxLength(262_144)] JsonElement Input,
+    [MaxLength(260)] string? StepId = null,
+    bool Wait = true
+) : IRequest<TaskResult>;
+
+/// <summary>
+/// Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. A repeated call returns the same new
+/// task. A task with a denied approval cannot be resumed.
+/// </summary>
+/// <param name="TaskId">The ID of the failed or canceled task.</param>
+/// <param name="SessionId">The ID of the session to charge. Defaults to the session of the earlier task.</param>
+/// <param name="Budget">The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget.</param>
+/// <param name="TimeoutMs">The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.</param>
+/// <param name="Wait">Whether to wait until the new task ends or has an open question.</param>
+[Method("recursive.resume")]
+public sealed record RecursiveResume(
+    [MaxLength(64)] string TaskId,
+    [MaxLength(128)] string? SessionId = null,
+    decimal? Budget = null,
+    [Range(1, 604_800_000)] int? TimeoutMs = null,
+    bool Wait = true
+) : IRequest<TaskResult>;
 
 /// <summary>Lists this peer's tasks, newest first.</summary>
 /// <param name="SessionId">Returns only tasks from this session.</param>
@@ -100,11 +135,19 @@ public sealed record RecursiveServe(
 [Method("recursive.progress"), Repeatable]
 public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Progress) : IRequest<NotedTask>;
 
-/// <summary>Submits the result of a task assigned to you.</summary>
+/// <summary>Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
-/// <param name="Output">The result, as a string or structured data.</param>
+/// <param name="Output">
+/// The result, as a string or structured data. To ask the caller, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer arrives as a new
+/// task whose replyTo is that ID.
+/// </param>
+/// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
 [Method("recursive.complete")]
-public sealed record RecursiveComplete([MaxLength(64)] string TaskId, [MaxLength(524_288)] JsonElement Output) : IRequest<NotedTask>;
+public sealed record RecursiveComplete(
+    [MaxLength(64)] string TaskId,
+    [MaxLength(4_194_304)] JsonElement Output,
+    [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null
+) : IRequest<NotedTask>;
 
 /// <summary>Reports that a task assigned to you has failed. The payment for the task is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
@@ -116,7 +159,7 @@ public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_0
 /// <param name="Steps">The steps of the plan.</param>
 public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 
-/// <summary>A step of a plan. Set exactly one of taskType, tool and plan.</summary>
+/// <summary>A step of a plan. Set exactly one of taskType, tool, plan and approval.</summary>
 /// <param name="Id">The step's ID within the plan, such as "find".</param>
 /// <param name="TaskType">The task type of the worker that executes the step.</param>
 /// <param name="Tool">The tool that executes the step: a tool ID, or the name of a tool on the network.</param>
@@ -133,6 +176,7 @@ public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 /// The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt gets half of the task's
 /// remaining time, provided that another worker can take over.
 /// </param>
+/// <param name="Approval">A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved.</param>
 public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
@@ -143,7 +187,8 @@ public sealed record TaskStep(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] decimal? Budget = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 3)] int? Tries = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 604_800_000)] int? TimeoutMs = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 604_800_000)] int? TimeoutMs = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Approval = null
 );
 
 /// <summary>The status and result of a task.</summary>
@@ -160,9 +205,13 @@ public sealed record TaskStep(
 /// <param name="Steps">The status and result of each step.</param>
 /// <param name="SharedWith">The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded.</param>
 /// <param name="SharedResults">Whether the recorded run includes the workers' results.</param>
+/// <param name="Questions">The open questions. Answer them with recursive.answer.</param>
+/// <param name="Text">The text that the workers returned in addition to a structured output, if any.</param>
+/// <param name="Blocks">The complete output as MCP content blocks. Empty if the output has no files or links.</param>
+/// <param name="ResumedFrom">The ID of the task that this task resumes, if any.</param>
 public sealed record TaskResult(
     string TaskId,
-    [AllowedValues("working", "completed", "failed", "canceled")] string Status,
+    [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
     JsonElement? Output,
     string? Error,
     decimal Budget,
@@ -171,31 +220,52 @@ public sealed record TaskResult(
     DateTimeOffset? EndedAt,
     IReadOnlyList<TaskStepResult> Steps,
     string? SharedWith,
-    bool SharedResults
+    bool SharedResults,
+    IReadOnlyList<OpenQuestion> Questions,
+    string? Text,
+    IReadOnlyList<JsonElement> Blocks,
+    string? ResumedFrom
 );
+
+/// <summary>A question that a task's caller must answer.</summary>
+/// <param name="StepId">The step that asked. For a nested plan, the IDs of the outer and inner steps, separated by dots.</param>
+/// <param name="Text">The question.</param>
+/// <param name="Data">Structured data that came with the question, or the input to approve.</param>
+/// <param name="Approval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
+public sealed record OpenQuestion(string StepId, string Text, JsonElement? Data, bool Approval);
+
+/// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>
+/// <param name="Worker">The ID of the tool that was called, or null for a nested plan or an approval.</param>
+/// <param name="StartedAt">The time at which the attempt started.</param>
+/// <param name="EndedAt">The time at which the attempt ended, or null if it is still running.</param>
+/// <param name="Cost">The cost of the attempt.</param>
+/// <param name="Error">The error code and message, if the attempt failed.</param>
+public sealed record TaskAttempt(string? Worker, DateTimeOffset? StartedAt, DateTimeOffset? EndedAt, decimal Cost, string? Error);
 
 /// <summary>The status and result of one step of a task.</summary>
 /// <param name="Id">The step's ID within the plan, or "task" if the task has no plan.</param>
 /// <param name="Status">The status of the step.</param>
-/// <param name="Work">The task type or tool that the step requires.</param>
+/// <param name="Work">The task type or tool that the step requires, "plan" or "approval".</param>
 /// <param name="Worker">The ID of the tool that executes the step, or null until a worker is chosen.</param>
-/// <param name="Attempts">The number of workers tried.</param>
+/// <param name="Attempts">The attempts, oldest first. Empty if the step has not started or its output comes from a resumed task.</param>
 /// <param name="Cost">The cost of the step, including failed attempts.</param>
 /// <param name="Output">The output of the step.</param>
 /// <param name="Error">The error code and message, if the step failed.</param>
 /// <param name="Progress">The worker's latest progress message.</param>
 /// <param name="TaskId">The ID of the subtask that runs the step's nested plan, if any.</param>
+/// <param name="Blocks">The step's files and links as MCP content blocks, unless the task's blocks include them.</param>
 public sealed record TaskStepResult(
     string Id,
-    [AllowedValues("waiting", "working", "completed", "failed", "canceled")] string Status,
+    [AllowedValues("waiting", "working", "input-required", "completed", "failed", "canceled")] string Status,
     string Work,
     string? Worker,
-    int Attempts,
+    IReadOnlyList<TaskAttempt> Attempts,
     decimal Cost,
     JsonElement? Output,
     string? Error,
     string? Progress,
-    string? TaskId
+    string? TaskId,
+    IReadOnlyList<JsonElement> Blocks
 );
 
 /// <summary>A summary of a task, as returned by recursive.list.</summary>
@@ -207,7 +277,7 @@ public sealed record TaskStepResult(
 /// <param name="EndedAt">The time at which the task ended, or null if it is still running.</param>
 public sealed record ListedTask(
     string TaskId,
-    [AllowedValues("working", "completed", "failed", "canceled")] string Status,
+    [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
     string? TaskType,
     string? SessionId,
     DateTimeOffset StartedAt,
@@ -231,8 +301,17 @@ public sealed record NotedTask(string TaskId);
 /// <param name="Data">The task's structured data, if any.</param>
 /// <param name="SessionId">The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks.</param>
 /// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
+/// <param name="ReplyTo">The taskId of your question if this task is the answer to it, or null for a new task.</param>
 [Notification("recursive.task")]
-public sealed record AssignedTask(string TaskId, string TaskType, string Task, JsonElement? Data, string SessionId, string? Traceparent);
+public sealed record AssignedTask(
+    string TaskId,
+    string TaskType,
+    string Task,
+    JsonElement? Data,
+    string SessionId,
+    string? Traceparent,
+    string? ReplyTo = null
+);
 
 /// <summary>Notifies a worker that the caller is no longer waiting for an assigned task.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>

@@ -39,7 +39,7 @@ public enum WorkStatus
     /// <summary>The task or step was canceled.</summary>
     Canceled,
 
-    /// <summary>The step is waiting for an answer, or the task cannot continue without one. The task has not ended.</summary>
+    /// <summary>The step or task has an open question. The task has not ended, and its independent steps keep running.</summary>
     InputRequired,
 }
 
@@ -69,6 +69,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 
     /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
     public string? Traceparent { get; init; }
+
+    /// <summary>The failed or canceled task whose completed steps this task reuses, or null for a new task.</summary>
+    public TaskId? ResumedFrom { get; init; }
 }
 
 /// <summary>The terms for recording a task as a run.</summary>
@@ -99,12 +102,16 @@ public sealed record TaskLineage(IReadOnlyList<string> Path, int MaxTasks, bool 
 public static class TaskCommands
 {
     /// <summary>Starts a task. Replies once the task is persisted and its budget is reserved. This command is idempotent for the same ID and request.</summary>
-    public sealed record Run(TaskId TaskId, TaskRequest Request) : ITaskMessage;
+    public sealed record Run(TaskId TaskId, TaskRequest Request) : ITaskMessage
+    {
+        /// <summary>The steps of the task that <see cref="TaskRequest.ResumedFrom"/> names. Completed and denied steps keep their outcome.</summary>
+        public IReadOnlyList<TaskStepView> EarlierSteps { get; init; } = [];
+    }
 
     /// <summary>Gets the current state of a task.</summary>
     public sealed record Get(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Waits for a task to end, then replies with its state. The cost can still decrease afterward if a worker issues a refund.</summary>
+    /// <summary>Waits until a task ends or has an open question, then replies with its state. A later refund can still decrease the cost.</summary>
     public sealed record Wait(TaskId TaskId) : ITaskMessage;
 
     /// <summary>Subscribes to a task. Replies with the current state, and again after every change until the task ends.</summary>
@@ -156,7 +163,7 @@ public sealed record TaskPlanned(string Plan);
 /// <summary>A snapshot of one step of a task.</summary>
 /// <param name="Id">The step's ID within the plan.</param>
 /// <param name="Status">The status of the step.</param>
-/// <param name="Work">The task type or tool that the step requires, or "plan" for a nested plan.</param>
+/// <param name="Work">The task type or tool that the step requires, "plan" for a nested plan, or "approval".</param>
 /// <param name="Worker">The tool that executes the step, or null until a worker is chosen.</param>
 /// <param name="Attempt">The number of workers tried.</param>
 /// <param name="Cost">The cost of the step, including failed attempts.</param>
@@ -180,9 +187,18 @@ public sealed record TaskStepView(
 
     /// <summary>The step's attempts, oldest first.</summary>
     public IReadOnlyList<StepAttempt> Attempts { get; init; } = [];
+
+    /// <summary>The text that the worker returned in addition to a structured output, or null.</summary>
+    public string? Text { get; init; }
+
+    /// <summary>The step's output or open question as MCP content blocks, each as JSON text. Empty if there are no files or links.</summary>
+    public IReadOnlyList<string> Blocks { get; init; } = [];
+
+    /// <summary>Whether the step, or a step of its nested plan, is an approval that was denied.</summary>
+    public bool IsDenied { get; init; }
 }
 
-/// <summary>One attempt to run a step.</summary>
+/// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>
 /// <param name="Worker">The tool that was called, or null for a nested plan or an approval.</param>
 /// <param name="StartedAt">The time at which the attempt started, in UTC, or null if an older version recorded the attempt.</param>
 /// <param name="EndedAt">The time at which the attempt ended, in UTC, or null if it is still running or an older version recorded it.</param>
@@ -191,7 +207,7 @@ public sealed record TaskStepView(
 public sealed record StepAttempt(ToolId? Worker, DateTimeOffset? StartedAt, DateTimeOffset? EndedAt, Amount Cost, string? Error);
 
 /// <summary>A question that a task's caller must answer with <see cref="TaskCommands.Answer"/>.</summary>
-/// <param name="StepId">The step that asked.</param>
+/// <param name="StepId">The step that asked. For a nested plan, the IDs of the outer and inner steps, separated by dots.</param>
 /// <param name="Text">The question as text.</param>
 /// <param name="Data">Structured data that came with the question as JSON text, or null.</param>
 /// <param name="IsApproval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
@@ -226,6 +242,12 @@ public sealed record TaskView(
 
     /// <summary>The open questions, in plan order.</summary>
     public IReadOnlyList<TaskQuestion> Questions { get; init; } = [];
+
+    /// <summary>The number of times that <see cref="Questions"/> has changed. Orders snapshots that arrive out of order.</summary>
+    public int QuestionsVersion { get; init; }
+
+    /// <summary>The text that the workers returned in addition to a structured output, or null.</summary>
+    public string? Text { get; init; }
 
     /// <summary>
     /// The complete output as MCP content blocks (text, image, audio, resource, resource_link), each as JSON text. Empty if the output has no files or links.

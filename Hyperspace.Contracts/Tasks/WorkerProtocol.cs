@@ -37,6 +37,9 @@ public static class WorkerCommands
     /// <param name="Origin">The caller's information about the originating task as JSON text, or null if the caller sent none.</param>
     public sealed record Assign(string Peer, string WorkId, string TaskType, string Message, string? Data, string? Origin)
     {
+        /// <summary>The task ID from the worker's question if the message answers one, or null.</summary>
+        public string? ReplyTo { get; init; }
+
         /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
         public string? Traceparent { get; init; }
     }
@@ -55,7 +58,11 @@ public static class WorkerCommands
     /// <param name="WorkId">The ID of the assigned task.</param>
     /// <param name="Output">The output as JSON text.</param>
     /// <param name="Error">The error message, or null if the task succeeded.</param>
-    public sealed record Complete(string WorkId, string? Output, string? Error);
+    public sealed record Complete(string WorkId, string? Output, string? Error)
+    {
+        /// <summary>The files and links that accompany the output, as MCP content blocks in JSON text.</summary>
+        public IReadOnlyList<string> Blocks { get; init; } = [];
+    }
 }
 
 /// <summary>Confirms that the sender is registered as a worker.</summary>
@@ -74,6 +81,9 @@ public sealed record WorkerAvailable(string TaskType);
 /// <param name="SessionId">A session whose budget equals the payment for the task. The agent uses this session to pay for tools and subtasks.</param>
 public sealed record TaskAssigned(string WorkId, string TaskType, string Message, string? Data, SessionId SessionId)
 {
+    /// <inheritdoc cref="WorkerCommands.Assign.ReplyTo"/>
+    public string? ReplyTo { get; init; }
+
     /// <inheritdoc cref="WorkerCommands.Assign.Traceparent"/>
     public string? Traceparent { get; init; }
 }
@@ -84,7 +94,11 @@ public sealed record TaskCanceled(string WorkId);
 /// <summary>The result of a task that was assigned to a worker.</summary>
 /// <param name="Output">The output as JSON text.</param>
 /// <param name="Error">The error message, or null if the task succeeded.</param>
-public sealed record TaskDone(string? Output, string? Error);
+public sealed record TaskDone(string? Output, string? Error)
+{
+    /// <inheritdoc cref="WorkerCommands.Complete.Blocks"/>
+    public IReadOnlyList<string> Blocks { get; init; } = [];
+}
 
 /// <summary>Acknowledges a worker's progress report or result.</summary>
 public sealed record WorkAcknowledged(string WorkId);

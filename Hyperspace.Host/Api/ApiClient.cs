@@ -69,7 +69,7 @@ internal sealed class ApiClient : IDisposable
         try
         {
             // JsonContent has no content length, so the request would be chunked and the final chunk would need an extra packet.
-            using var content = new StringContent(request.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+            using var content = new StringContent(request.ToJsonString(JsonText.Plain), new MediaTypeHeaderValue("application/json"));
             using var response = await _http.PostAsync("rpc", content, cancellationToken);
             reply = response.IsSuccessStatusCode
                 ? StrictJson.ParseNode(await response.Content.ReadAsByteArrayAsync(cancellationToken))

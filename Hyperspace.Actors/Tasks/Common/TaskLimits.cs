@@ -9,17 +9,22 @@ internal static class TaskLimits
     /// <summary>The maximum nesting depth of subtasks.</summary>
     public const int MaxDepth = 4;
 
-    /// <summary>The maximum number of steps of one task that run concurrently.</summary>
+    /// <summary>The maximum number of steps of one task that run or wait for an answer concurrently.</summary>
     public const int MaxConcurrentSteps = 8;
 
     /// <summary>The number of failed attempts after which a step is no longer retried.</summary>
     public const int MaxTries = 3;
 
-    /// <summary>The maximum size of a task's plan or input, in UTF-8 bytes. The limit applies to each separately.</summary>
+    /// <summary>The maximum size of a task's plan, its input or an answer, in UTF-8 bytes. The limit applies to each separately.</summary>
     public const int MaxInputBytes = 256 * 1024;
 
-    /// <summary>The maximum size of a step's output, in UTF-8 bytes.</summary>
-    public const int MaxOutputBytes = 512 * 1024;
+    /// <summary>
+    /// The maximum total size of the outputs and files of a task's steps, in bytes of JSON. A snapshot of the task then fits in one message between processes.
+    /// </summary>
+    public const int MaxTotalOutputBytes = 16 * 1024 * 1024;
+
+    /// <summary>The maximum number of questions that a worker can ask in one attempt at a step.</summary>
+    public const int MaxQuestions = 32;
 
     /// <summary>The maximum number of tasks in this peer's task list. Tasks that have ended are evicted first, starting with the oldest.</summary>
     public const int MaxListedTasks = 10_000;

@@ -8,6 +8,11 @@ internal static class TaskMessages
     /// <summary>A message that resumes a task that a crash interrupted. No reply is sent.</summary>
     public sealed record Resume(TaskId TaskId) : ITaskMessage;
 
+    /// <summary>Waits until a subtask ends or its questions are newer than <paramref name="Version"/>. The reply is a <see cref="TaskView"/>.</summary>
+    /// <param name="TaskId">The id of the subtask.</param>
+    /// <param name="Version">The last <see cref="TaskView.QuestionsVersion"/> that the parent task received.</param>
+    public sealed record WaitForQuestions(TaskId TaskId, int Version) : ITaskMessage;
+
     /// <summary>A worker's progress report for a step. No reply is sent.</summary>
     /// <param name="TaskId">The id of the task.</param>
     /// <param name="StepId">The id of the step.</param>

@@ -47,6 +47,7 @@ internal static class WorkerInput
         {"type":"object","properties":{
         "message":{"type":"string","description":"What is to be done."},
         "data":{"description":"Its data."},
+        "taskId":{"type":"string","maxLength":256,"description":"Set to answer a question."},
         "task":{"type":"object","description":"What the task is a part of; set by peers."}
         },"required":["message"]}
         """.ReplaceLineEndings("");
@@ -87,6 +88,40 @@ internal static class WorkerInput
         }
 
         return parameters.ToText();
+    }
+
+    /// <summary>Builds the parameters of the call that answers a worker's question.</summary>
+    /// <param name="previous">The parameters of the call that returned the question.</param>
+    /// <param name="answer">The answer as JSON text.</param>
+    /// <param name="taskId">The worker's id for its task.</param>
+    /// <param name="contextId">The worker's id for the conversation, or null.</param>
+    public static string CreateAnswer(string previous, string answer, string taskId, string? contextId)
+    {
+        var parameters = StrictJson.ParseNode(CreateParameters("""{"properties":{"data":{}}}""", answer, new WorkOrigin("")))!.AsObject();
+        parameters["taskId"] = taskId;
+        if (contextId is not null)
+        {
+            parameters["contextId"] = contextId;
+        }
+
+        if (StrictJson.ParseNode(previous) is JsonObject earlier && earlier[Task] is JsonObject origin)
+        {
+            parameters[Task] = origin.DeepClone();
+        }
+
+        return parameters.ToText();
+    }
+
+    /// <summary>Replaces the id of the work item in a call's parameters, if they have one. Each call needs its own id to be canceled.</summary>
+    public static string WithWorkId(string parameters, string workId)
+    {
+        var node = StrictJson.ParseNode(parameters)!;
+        if (node[Task] is JsonObject origin)
+        {
+            origin["id"] = workId;
+        }
+
+        return node.ToText();
     }
 
     /// <summary>

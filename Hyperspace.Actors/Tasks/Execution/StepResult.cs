@@ -1,7 +1,7 @@
-using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -17,6 +17,12 @@ namespace Hyperspace.Actors.Tasks.Execution;
 /// <param name="Cost">The amount paid for the attempt.</param>
 internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Error, Amount Cost)
 {
+    /// <inheritdoc cref="TaskStepView.Text"/>
+    public string? Text { get; init; }
+
+    /// <inheritdoc cref="TaskStepView.Blocks"/>
+    public IReadOnlyList<string> Blocks { get; init; } = [];
+
     /// <summary>Converts the reply to a tool call into a step result.</summary>
     /// <param name="reply">The tool's result or the refusal.</param>
     /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
@@ -25,7 +31,15 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         reply.Value switch
         {
             null => From(reply.Refusal!, zero),
-            { Ok: true } result => ValidateOutput(result.Structured ?? JsonValue.Create(result.Content).ToText(), schema, NormalizeCost(zero, result.Cost)),
+            { Ok: true } result => FromSuccess(result, schema, NormalizeCost(zero, result.Cost)),
+
+            // Another worker would spend its time on an equally large output.
+            { Error: { } error } result when ErrorText.HasCode(error, ErrorCodes.TooLarge) && !result.IsLost => new StepResult(
+                StepOutcome.Fatal,
+                null,
+                ErrorText.Parse(error),
+                NormalizeCost(zero, result.Cost)
+            ),
             var result => new StepResult(
                 result.IsLost ? null : StepOutcome.Failed,
                 null,
@@ -42,9 +56,13 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         reply.Value switch
         {
             null => From(reply.Refusal!, zero),
-            { Status: WorkStatus.Completed } done => ValidateOutput(done.Output ?? "null", schema, done.Spent),
+            { Status: WorkStatus.Completed } done => new StepResult(StepOutcome.Done, done.Output ?? "null", null, done.Spent)
+            {
+                Text = done.Text,
+                Blocks = done.Blocks,
+            }.Validate(schema),
             var task => new StepResult(
-                StepOutcome.Failed,
+                task.Steps.Any(step => step.IsDenied) ? StepOutcome.Denied : StepOutcome.Failed,
                 null,
                 task.Error is { } error ? ErrorText.Parse(error) : new Refusal(ErrorCodes.ToolFailed, "The subtask was canceled."),
                 task.Spent
@@ -53,29 +71,53 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 
     private static StepResult From(Refusal refusal, Amount zero) => new(StepRetryPolicy.ClassifyError(refusal.Code), null, refusal, zero);
 
-    private static StepResult ValidateOutput(string output, string? schema, Amount cost)
+    private static StepResult FromSuccess(InvocationResult result, string? schema, Amount cost)
     {
-        if (Encoding.UTF8.GetByteCount(output) is var bytes && bytes > TaskLimits.MaxOutputBytes)
+        var blocks = result.Blocks.Select(ContentBlocks.ToJson).ToList();
+        var done = new StepResult(StepOutcome.Done, result.Structured ?? JsonValue.Create(result.Content).ToText(), null, cost)
         {
-            var error = new Refusal(
-                ErrorCodes.TooLarge,
-                $"The step's output is {bytes} bytes; the maximum is {TaskLimits.MaxOutputBytes}. "
-                    + $"Request less data, or have the step return a URL to the data."
-            );
-
-            // Do not retry. The call was paid for, and another worker would charge for an equally large output.
-            return new StepResult(StepOutcome.Fatal, null, error, cost);
+            Blocks = blocks.TrueForAll(block => (string?)block["type"] == "text") ? [] : [.. blocks.Select(block => block.ToText())],
+        };
+        if (WorkerQuestion.Parse(result.Structured) is not null)
+        {
+            return done with { End = StepOutcome.Asked };
         }
 
+        done = done with { Text = result.Structured is { } structured && !IsRedundant(result.Content, structured) ? result.Content : null };
+
+        // Later steps must not build on a partial result. The step keeps the part that was paid for.
+        return result.TruncationNote is { } omitted
+            ? done with
+            {
+                End = StepOutcome.Fatal,
+                Error = new Refusal(ErrorCodes.TooLarge, $"The worker's result is incomplete. The step's output holds the part that arrived. {omitted}"),
+            }
+            : done.Validate(schema);
+    }
+
+    // Many tools repeat their structured result as text.
+    private static bool IsRedundant(string text, string structured)
+    {
+        return text.Length == 0
+            || text == structured
+            || (
+                text.AsSpan().TrimStart() is ['{' or '[', ..]
+                && UntrustedJson.Sanitize(text) is { } json
+                && StrictJson.ParseNode(json).ToText() == StrictJson.ParseNode(structured).ToText()
+            );
+    }
+
+    private StepResult Validate(string? schema)
+    {
         if (schema is null || !JsonSchema.TryCompile(schema, out var compiled, out _))
         {
-            return new StepResult(StepOutcome.Done, output, null, cost);
+            return this;
         }
 
-        using var document = StrictJson.Parse(output);
+        using var document = StrictJson.Parse(Output!);
         var errors = compiled.Validate(document.RootElement);
         return errors.Count == 0
-            ? new StepResult(StepOutcome.Done, output, null, cost)
+            ? this
             : new StepResult(
                 StepOutcome.Failed,
                 null,
@@ -84,7 +126,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
                     "The worker's output does not match the step's output schema: "
                         + $"{string.Join("; ", errors).Replace("(the parameters)", "the output", StringComparison.Ordinal)}."
                 ),
-                cost
+                Cost
             );
     }
 

@@ -51,5 +51,6 @@ internal static class StepRetryPolicy
         : StepOutcome.Failed;
 
     /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
-    public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) => outcome == StepOutcome.Fatal || failures >= maxTries;
+    public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) =>
+        outcome is StepOutcome.Fatal or StepOutcome.Denied || failures >= maxTries;
 }

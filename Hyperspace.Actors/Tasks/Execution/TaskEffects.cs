@@ -79,6 +79,9 @@ internal static class TaskEffects
     /// <summary>Runs a step's nested plan and passes the reply to <see cref="TaskExecution.OnSubtaskReplied"/>.</summary>
     public sealed record RunSubtask(StepState Step) : ITaskEffect;
 
+    /// <summary>Sends an answer to the subtask that asked, and passes the reply to <see cref="TaskExecution.OnSubtaskAnswered"/>.</summary>
+    public sealed record ForwardAnswer(StepState Step, TaskCommands.Answer Answer) : ITaskEffect;
+
     /// <summary>An action that cancels steps. It also cancels any subtasks that agents on this peer started while working on the task.</summary>
     public sealed record CancelSteps(ImmutableArray<StepState> Steps) : ITaskEffect;
 

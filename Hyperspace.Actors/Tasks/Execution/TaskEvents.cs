@@ -14,15 +14,25 @@ internal static class TaskEvents
     /// <summary>The task was created.</summary>
     public sealed record Begun(TaskId Id, TaskRequest Request, Amount Budget, DateTimeOffset At) : ITaskEvent;
 
-    /// <summary>An attempt at a step started. The worker is null if the step is a nested plan.</summary>
+    /// <summary>An attempt at a step started. The worker is null if the step is a nested plan or an approval.</summary>
     public sealed record StepStarted(string StepId, int Attempt, ToolId? Worker, string Input, DateTimeOffset At) : ITaskEvent
     {
         /// <summary>The worker's price at the time of selection, in micro-units of the task's currency, or null if it is unknown.</summary>
         public ulong? PriceMicro { get; init; }
     }
 
-    /// <summary>An attempt at a step ended.</summary>
-    public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, Refusal? Error, Amount Cost, DateTimeOffset At) : ITaskEvent;
+    /// <summary>An attempt at a step ended. Attempt 0 can also hold an outcome that was copied from the task that this task resumes.</summary>
+    public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, Refusal? Error, Amount Cost, DateTimeOffset At) : ITaskEvent
+    {
+        /// <inheritdoc cref="TaskStepView.Text"/>
+        public string? Text { get; init; }
+
+        /// <inheritdoc cref="TaskStepView.Blocks"/>
+        public IReadOnlyList<string> Blocks { get; init; } = [];
+    }
+
+    /// <summary>The open questions of the subtask that runs a step's nested plan changed.</summary>
+    public sealed record SubtaskAsked(string StepId, int Version, IReadOnlyList<TaskQuestion> Questions) : ITaskEvent;
 
     /// <summary>The task ended. Some steps may still be running, so the final cost is determined later.</summary>
     public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : ITaskEvent;
@@ -48,4 +58,10 @@ internal enum StepOutcome
 
     /// <summary>The worker was unreachable, and the step went to another worker. The attempt does not use up one of the step's tries.</summary>
     Replaced = 4,
+
+    /// <summary>The worker returned a question as its output. The answer goes to the same worker in another call.</summary>
+    Asked = 10,
+
+    /// <summary>An approval was denied. The step is never retried, and the task cannot be resumed.</summary>
+    Denied = 11,
 }

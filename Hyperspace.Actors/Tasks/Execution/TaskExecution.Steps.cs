@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -8,7 +9,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>The worker and input selected for a step.</summary>
-/// <param name="Worker">The tool to call, or null if the step is a nested plan.</param>
+/// <param name="Worker">The tool to call, or null if the step is a nested plan or an approval.</param>
 /// <param name="Input">The tool's parameters or the nested plan's input, as JSON text.</param>
 /// <param name="Price">The worker's price, or null if it is unknown.</param>
 internal sealed record StepRouted(ToolId? Worker, string Input, Amount? Price = null);
@@ -74,9 +75,11 @@ internal sealed partial record TaskExecution
     public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
 
-    /// <summary>Handles the reply from a subtask that was started to run a step.</summary>
+    /// <summary>Handles the reply from a subtask that was started to run a step. A subtask replies when it ends or its questions change.</summary>
     public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now) =>
-        FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
+        FindActiveAttempt(stepId, attempt) is not { } step ? this
+        : reply.Value is { EndedAt: null } live ? OnSubtaskAsked(step, live)
+        : OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now);
 
     /// <summary>Handles the timeout of a worker's heartbeats by searching for a replacement. The call to the worker stays in flight.</summary>
     public TaskExecution OnWorkerLost(string stepId, int attempt) =>
@@ -144,12 +147,12 @@ internal sealed partial record TaskExecution
         bool IsInactive(StepState step) => !ActiveSteps.ContainsKey(step.Step.Id);
     }
 
-    // Without a reserved budget the step becomes inactive, and StartSteps calls its worker after funding.
+    // Without a reserved budget the step becomes inactive, and StartSteps calls its worker after funding. An approval has no worker.
     private TaskExecution OnStepStarted(TaskEvents.StepStarted started) =>
-        Funding == FundingPhase.Funded
-            ? Call(State!.GetStep(started.StepId), ActiveSteps[started.StepId] with { SearchingSince = null, Progress = null, StartedAt = started.At })
-                .Watch(State.GetStep(started.StepId), TimeSpan.Zero)
-                .StartTimeout(State.GetStep(started.StepId), started.At)
+        Funding == FundingPhase.Funded && State!.GetStep(started.StepId) is { Status: WorkStatus.Working } step
+            ? Call(step, (ActiveSteps.GetValueOrDefault(started.StepId) ?? new()) with { SearchingSince = null, Progress = null, StartedAt = started.At })
+                .Watch(step, TimeSpan.Zero)
+                .StartTimeout(step, started.At)
             : WithoutActive(started.StepId);
 
     private TaskExecution OnStepEnded(TaskEvents.StepEnded ended) =>
@@ -160,7 +163,7 @@ internal sealed partial record TaskExecution
     private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now)
     {
         var (id, active) = (step.Step.Id, ActiveSteps[step.Step.Id]);
-        if (IsEnding(step) && result.End != StepOutcome.Done)
+        if (IsEnding(step) && result.End is not (StepOutcome.Done or StepOutcome.Asked))
         {
             // The call was aborted. OnCallEnded receives its outcome.
             return this;
@@ -169,7 +172,7 @@ internal sealed partial record TaskExecution
         if (result.End is null)
         {
             // Unless the call was never sent, it may still be running or already paid for, so repeat the same call to get its outcome.
-            return result.Error is { IsUnsent: true } && !step.NamesWorker ? RouteReplacement(step, isUnsent: true) : ScheduleRetry(id, active);
+            return result.Error is { IsUnsent: true } && !step.IsPinned ? RouteReplacement(step, isUnsent: true) : ScheduleRetry(id, active);
         }
 
         var next =
@@ -179,9 +182,32 @@ internal sealed partial record TaskExecution
 
     private TaskExecution EndStep(StepState step, StepResult result, DateTimeOffset now)
     {
-        var ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, result.End!.Value, result.Output, result.Error, result.Cost, now);
-        return TaskState.Apply(State, ended).DecideEnd(now) is { } taskEnded ? Persist(ended, taskEnded) : Persist(ended);
+        var ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, result.End!.Value, result.Output, result.Error, result.Cost, now)
+        {
+            Text = result.Text,
+            Blocks = result.Blocks,
+        };
+        if (CheckLimits(step, ended) is { } exceeded)
+        {
+            ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, StepOutcome.Fatal, null, exceeded, result.Cost, now);
+        }
+
+        // A nested plan can still be waiting for an answer when another step fails the task.
+        var next = TaskState.Apply(State, ended);
+        return next.DecideEnd(now) is { } taskEnded
+            ? Emit(new TaskEffects.Persist([ended, taskEnded]) { StepsToCancel = [.. next.GetRunningSteps()] })
+            : Persist(ended);
     }
+
+    private Refusal? CheckLimits(StepState step, TaskEvents.StepEnded ended) =>
+        State!.Steps.Sum(other => other.OutputBytes) - step.OutputBytes + TaskState.GetOutputBytes(ended) > TaskLimits.MaxTotalOutputBytes
+            ? new Refusal(
+                ErrorCodes.TooLarge,
+                $"The outputs of the task's steps exceed {TaskLimits.MaxTotalOutputBytes} bytes in total. Split the plan, or have steps return links."
+            )
+        : ended.End == StepOutcome.Asked && step.QuestionCount >= TaskLimits.MaxQuestions
+            ? new Refusal(ErrorCodes.ToolFailed, $"The worker asked more than {TaskLimits.MaxQuestions} questions. Put the missing details in the task.")
+        : null;
 
     private TaskExecution Route(StepState step, ActiveStep active) => WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined));
 
@@ -189,7 +215,7 @@ internal sealed partial record TaskExecution
         WithActive(step.Step.Id, active).Emit(step.Worker is { } worker ? new TaskEffects.CallTool(step, worker) : new TaskEffects.RunSubtask(step));
 
     private TaskExecution Watch(StepState step, TimeSpan age) =>
-        step is { Worker: { } worker, NamesWorker: false } ? Emit(new TaskEffects.WatchWorker(step.Step.Id, step.Attempt, worker, age)) : this;
+        step is { Worker: { } worker, IsPinned: false } ? Emit(new TaskEffects.WatchWorker(step.Step.Id, step.Attempt, worker, age)) : this;
 
     private TaskExecution RouteReplacement(StepState step, bool isUnsent) =>
         Emit(new TaskEffects.RouteReplacement(step, ActiveSteps[step.Step.Id].Declined.Union(step.FailedWorkers).Add(step.Worker!.Value), isUnsent));

@@ -70,7 +70,8 @@ internal sealed partial record TaskExecution
     private TaskEvents.Ended CreateTimeout(DateTimeOffset now)
     {
         var timeout = State!.Begun.Request.Timeout.TotalMilliseconds;
-        var message = $"The task did not complete within {timeout:0} ms. Its output contains the results of the completed steps.";
+        var unanswered = State.Questions is [var question, ..] ? $", because the question of step '{question.StepId}' was not answered" : "";
+        var message = $"The task did not complete within {timeout:0} ms{unanswered}. Its output contains the results of the completed steps.";
         return new TaskEvents.Ended(WorkStatus.Failed, new Refusal(ErrorCodes.Timeout, message), now);
     }
 
@@ -78,7 +79,7 @@ internal sealed partial record TaskExecution
     private TaskExecution StartTimeout(StepState step, DateTimeOffset now)
     {
         var half = (State!.Begun.At + State.Begun.Request.Timeout - now) / 2;
-        var isReplaceable = !step.NamesWorker && step.Failures + 1 < step.Step.Tries && half >= MinDefaultStepTimeout;
+        var isReplaceable = !step.IsPinned && step.Failures + 1 < step.Step.Tries && half >= MinDefaultStepTimeout;
         return IsOverdue ? EndCall(step)
             : step.Worker is not null && (step.Step.Timeout ?? (isReplaceable ? half : null)) is { } delay
                 ? Emit(new TaskEffects.ScheduleStepTimeout(step.Step.Id, step.Attempt, delay))

@@ -41,6 +41,8 @@ internal sealed partial record TaskExecution(TaskId Id)
 
     private bool HasReadPrivateFiles { get; init; }
 
+    private IReadOnlyList<TaskStepView> EarlierSteps { get; init; } = [];
+
     private ImmutableList<ITaskEffect> Effects { get; init; } = [];
 
     /// <summary>
@@ -87,12 +89,20 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// Handles a request to run the task. If a task with this id already exists, the reply depends on the request. A repeat of the original request returns the
     /// existing task, and any other request is refused.
     /// </summary>
-    public TaskExecution Run(TaskRequest request)
+    /// <param name="request">The request.</param>
+    /// <param name="earlierSteps">The steps of the task that the request resumes, or null.</param>
+    public TaskExecution Run(TaskRequest request, IReadOnlyList<TaskStepView>? earlierSteps = null)
     {
         if (State is null)
         {
             var waiting = Emit(new TaskEffects.AddRunCaller());
-            return Funding == FundingPhase.Pending ? waiting : waiting.Emit(new TaskEffects.ResolveBudget(request)) with { Funding = FundingPhase.Pending };
+            return Funding == FundingPhase.Pending
+                ? waiting
+                : waiting.Emit(new TaskEffects.ResolveBudget(request)) with
+                {
+                    Funding = FundingPhase.Pending,
+                    EarlierSteps = earlierSteps ?? [],
+                };
         }
 
         var existing = State.Begun.Request;
@@ -115,7 +125,22 @@ internal sealed partial record TaskExecution(TaskId Id)
     {
         // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
         var begun = new TaskEvents.Begun(Id, request, request.Budget!.Value, now);
-        return Fund(begun).Persist(begun);
+        var reused = EarlierSteps
+            .Where(step => step.Status == WorkStatus.Completed || step.IsDenied)
+            .Select(step => new TaskEvents.StepEnded(
+                step.Id,
+                0,
+                step.IsDenied ? StepOutcome.Denied : StepOutcome.Done,
+                step.Output,
+                step.Error is { } error ? ErrorText.Parse(error) : null,
+                Amount.Zero(begun.Budget.Currency),
+                now
+            )
+            {
+                Text = step.Text,
+                Blocks = step.Blocks,
+            });
+        return (this with { EarlierSteps = [] }).Fund(begun).Persist([begun, .. reused]);
     }
 
     /// <summary>Handles the result of reserving the task's budget.</summary>
@@ -146,7 +171,8 @@ internal sealed partial record TaskExecution(TaskId Id)
         (
             write.Events[^1] switch
             {
-                TaskEvents.Begun => ScheduleDeadline(now),
+                _ when write.Events[0] is TaskEvents.Begun => ScheduleDeadline(now),
+                TaskEvents.SubtaskAsked => this,
                 TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
                         new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
                     )
@@ -173,7 +199,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         }
 
         var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps(now);
-        return next.ActiveSteps.IsEmpty && State.DecideEnd(now) is { } ended ? next.End(ended)
+        return State.DecideEnd(now) is { } ended ? next.End(ended)
             : IsOverdue && !State.GetRunningSteps().Any() ? next.End(CreateTimeout(now))
             : next;
     }

@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
@@ -16,10 +18,12 @@ internal static class TaskProjections
     /// <summary>Returns the view of a task that is sent to callers.</summary>
     /// <param name="state">The state of the task.</param>
     /// <param name="getProgress">Returns the latest progress report for a step id.</param>
-    public static TaskView ToView(TaskState state, Func<string, string?> getProgress) =>
-        new(
+    public static TaskView ToView(TaskState state, Func<string, string?> getProgress)
+    {
+        var results = state.Ended is null ? [] : state.GetOutputSteps();
+        return new TaskView(
             state.Begun.Id,
-            state.Ended?.Status ?? WorkStatus.Working,
+            state.Ended?.Status ?? (state.Questions.IsEmpty ? WorkStatus.Working : WorkStatus.InputRequired),
             state.Begun.Request,
             state.Begun.Budget,
             state.Cost,
@@ -27,27 +31,16 @@ internal static class TaskProjections
             state.Ended?.At,
             state.Ended is null ? null : state.GetOutput(),
             state.Ended?.Error?.ToErrorText(),
-            [
-                .. state.Steps.Select(step => new TaskStepView(
-                    step.Step.Id,
-                    step.Status == WorkStatus.Working && state.Ended is not null ? WorkStatus.Canceled : step.Status,
-                    step.Step.Kind == StepKind.Plan ? "plan" : step.Step.Work,
-                    step.Worker,
-                    step.Attempt,
-                    step.Cost,
-                    step.Output,
-                    step.Error?.ToErrorText(),
-                    getProgress(step.Step.Id)
-                )
-                {
-                    Subtask =
-                        step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
-                }),
-            ]
+            [.. state.Steps.Select(step => ToView(state, step, getProgress(step.Step.Id)))]
         )
         {
             IsRecorded = GetReward(state) is not null,
+            Questions = [.. state.Questions],
+            QuestionsVersion = state.QuestionsVersion,
+            Text = results.Exists(step => step.Text is not null) ? string.Join("\n\n", results.Select(step => step.Text).OfType<string>()) : null,
+            Blocks = results.Exists(step => step.Blocks.Count > 0) ? [.. results.SelectMany(ToBlocks)] : [],
         };
+    }
 
     /// <summary>Returns the command that records a finished task as a run that peers can learn from, or null if the task is not recorded.</summary>
     public static TrajectoryCommands.Record? ToTrajectory(TaskState state)
@@ -93,6 +86,40 @@ internal static class TaskProjections
                 .GroupBy(o => (o.Work, o.Worker))
                 .Select(g => new WorkerOutcome(g.Key.Work, g.Key.Worker, new WorkerStats(g.Count(o => o.Ok), g.Count()))),
         ];
+
+    private static TaskStepView ToView(TaskState state, StepState step, string? progress) =>
+        new(
+            step.Step.Id,
+            step.Status is WorkStatus.Working or WorkStatus.InputRequired && state.Ended is not null ? WorkStatus.Canceled
+                : step.GetQuestions().Any() ? WorkStatus.InputRequired
+                : step.Status,
+            step.Step.Kind switch
+            {
+                StepKind.Plan => "plan",
+                StepKind.Approval => "approval",
+                _ => step.Step.Work,
+            },
+            step.Worker,
+            step.History.Count,
+            step.Cost,
+            step.Output,
+            step.Error?.ToErrorText(),
+            progress
+        )
+        {
+            Subtask = step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
+            Attempts = [.. step.History.Select(entry => entry.Attempt with { EndedAt = entry.Attempt.EndedAt ?? state.Ended?.At })],
+            Text = step.Text,
+            Blocks = [.. step.Blocks],
+            IsDenied = step.IsDenied,
+        };
+
+    private static IEnumerable<string> ToBlocks(StepState step) =>
+        step.Blocks.Count > 0
+            ? step.Blocks
+            : new[] { step.Text, step.Output is ['"', ..] ? (string?)StrictJson.ParseNode(step.Output) : step.Output }
+                .OfType<string>()
+                .Select(text => new JsonObject { ["type"] = "text", ["text"] = text }.ToText());
 
     // An answer is not proof of success, so a completed task is recorded only with the caller's reward.
     private static double? GetReward(TaskState state) =>

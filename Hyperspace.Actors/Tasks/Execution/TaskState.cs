@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Plans;
@@ -11,8 +12,8 @@ namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>The execution state of one step.</summary>
 /// <param name="Step">The step's definition in the plan.</param>
-/// <param name="Status">The step's status: waiting, running or ended.</param>
-/// <param name="Attempt">The number of attempts started.</param>
+/// <param name="Status">The step's status. A step stays working while its nested plan waits for an answer.</param>
+/// <param name="Attempt">The number of calls started. The answer to a worker's question is a new call.</param>
 /// <param name="Failures">The number of attempts that failed.</param>
 /// <param name="Worker">The worker of the latest attempt.</param>
 /// <param name="Input">The input of the latest attempt.</param>
@@ -45,6 +46,43 @@ internal sealed record StepState(
 
     /// <summary>The attempts that were executed, each with its worker and whether it succeeded.</summary>
     public ImmutableList<(ToolId Worker, bool Ok)> Outcomes { get; init; } = [];
+
+    /// <summary>The attempts as callers see them, each with whether the worker declined it.</summary>
+    public ImmutableList<(StepAttempt Attempt, bool IsDeclined)> History { get; init; } = [];
+
+    /// <inheritdoc cref="TaskStepView.Text"/>
+    public string? Text { get; init; }
+
+    /// <inheritdoc cref="TaskStepView.Blocks"/>
+    public IReadOnlyList<string> Blocks { get; init; } = [];
+
+    /// <summary>The size of the latest outcome's output, text and blocks, in bytes.</summary>
+    public int OutputBytes { get; init; }
+
+    /// <inheritdoc cref="TaskStepView.IsDenied"/>
+    public bool IsDenied { get; init; }
+
+    /// <summary>The worker's latest question in the current attempt, or null if the worker has not asked.</summary>
+    public WorkerQuestion? Question { get; init; }
+
+    /// <summary>The number of questions that the worker asked in the current attempt.</summary>
+    public int QuestionCount { get; init; }
+
+    /// <summary>The latest questions of the subtask that is running, or null if it has not asked.</summary>
+    public TaskEvents.SubtaskAsked? SubtaskQuestions { get; init; }
+
+    /// <summary>Whether no other worker can take over, because the step names its worker or the call answers that worker's question.</summary>
+    public bool IsPinned => NamesWorker || Question is not null;
+
+    /// <summary>Returns the step's open questions.</summary>
+    public IEnumerable<TaskQuestion> GetQuestions() =>
+        this switch
+        {
+            { SubtaskQuestions: { } nested } => nested.Questions.Select(question => question with { StepId = $"{Step.Id}.{question.StepId}" }),
+            { Status: not WorkStatus.InputRequired } => [],
+            { Question: { } asked } => [new TaskQuestion(Step.Id, asked.Text, asked.Data, IsApproval: false)],
+            _ => [new TaskQuestion(Step.Id, Step.Work, Input, IsApproval: true)],
+        };
 }
 
 /// <summary>
@@ -69,6 +107,14 @@ internal sealed record TaskState
     /// <summary>Whether a part of <see cref="Spent"/> may still be refunded.</summary>
     public bool MayBeRefunded { get; init; }
 
+    /// <summary>The open questions, in plan order. Empty once a step has failed, because an answer could not make the task complete.</summary>
+    public ImmutableList<TaskQuestion> Questions { get; private init; } = [];
+
+    /// <inheritdoc cref="TaskView.QuestionsVersion"/>
+    public int QuestionsVersion { get; private init; }
+
+    private bool HasFailedStep => Steps.Exists(step => step.Status == WorkStatus.Failed);
+
     /// <summary>Returns the plan for a request, or a refusal if the plan is invalid.</summary>
     public static (StepPlan? Plan, Refusal? Refusal) ParsePlan(TaskRequest request, Currency currency)
     {
@@ -91,7 +137,18 @@ internal sealed record TaskState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public static TaskState Apply(TaskState? state, ITaskEvent evt) =>
+    public static TaskState Apply(TaskState? state, ITaskEvent evt)
+    {
+        var next = ApplyToSteps(state, evt);
+        ImmutableList<TaskQuestion> questions = next.Ended is not null || next.HasFailedStep ? [] : [.. next.Steps.SelectMany(step => step.GetQuestions())];
+        return questions.SequenceEqual(next.Questions) ? next : next with { Questions = questions, QuestionsVersion = next.QuestionsVersion + 1 };
+    }
+
+    /// <summary>Returns the size of an outcome as counted against <see cref="TaskLimits.MaxTotalOutputBytes"/>.</summary>
+    public static int GetOutputBytes(TaskEvents.StepEnded ended) =>
+        Encoding.UTF8.GetByteCount(ended.Output ?? "") + Encoding.UTF8.GetByteCount(ended.Text ?? "") + ended.Blocks.Sum(Encoding.UTF8.GetByteCount);
+
+    private static TaskState ApplyToSteps(TaskState? state, ITaskEvent evt) =>
         (state, evt) switch
         {
             (null, TaskEvents.Begun begun) => new TaskState { Begun = begun, Steps = CreateSteps(begun) },
@@ -99,7 +156,9 @@ internal sealed record TaskState
             (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step =>
                 step with
                 {
-                    Status = WorkStatus.Working,
+                    Status = step.Step.Kind == StepKind.Approval ? WorkStatus.InputRequired : WorkStatus.Working,
+                    History = step.Question is null ? BeginAttempt(step, started) : step.History,
+                    Blocks = [],
                     Attempt = started.Attempt,
                     Worker = started.Worker,
                     Input = started.Input,
@@ -107,6 +166,7 @@ internal sealed record TaskState
                 }
             ),
             (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)),
+            (_, TaskEvents.SubtaskAsked asked) => state.UpdateStep(asked.StepId, step => step with { SubtaskQuestions = asked }),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
             (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent, MayBeRefunded = settled.MayBeRefunded },
             _ => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
@@ -116,19 +176,20 @@ internal sealed record TaskState
     /// Returns the steps that can start now. Once any step has failed, the result is empty, because money spent on further steps would be wasted.
     /// </summary>
     public IEnumerable<StepState> GetReadySteps() =>
-        Ended is not null || Steps.Exists(step => step.Status == WorkStatus.Failed)
+        Ended is not null || HasFailedStep
             ? []
             : Steps
                 .Where(step => step.Status == WorkStatus.Waiting && step.Step.After.All(id => GetStep(id).Status == WorkStatus.Completed))
-                .Take(TaskLimits.MaxConcurrentSteps - GetRunningSteps().Count());
+                .Take(TaskLimits.MaxConcurrentSteps - Steps.Count(step => step.Status is WorkStatus.Working or WorkStatus.InputRequired));
 
     /// <summary>Returns the steps that are running.</summary>
     public IEnumerable<StepState> GetRunningSteps() => Steps.Where(step => step.Status == WorkStatus.Working);
 
     /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
     public TaskEvents.Ended? DecideEnd(DateTimeOffset now) =>
-        Ended is not null || GetRunningSteps().Any() || GetReadySteps().Any() ? null
-        : Steps.Find(step => step.Status == WorkStatus.Failed) is { } failed ? new TaskEvents.Ended(WorkStatus.Failed, GetTaskError(failed), now)
+        Ended is not null || !Questions.IsEmpty || GetRunningSteps().Any(step => !step.GetQuestions().Any()) || GetReadySteps().Any() ? null
+        : (Steps.Find(step => step.IsDenied) ?? Steps.Find(step => step.Status == WorkStatus.Failed)) is { } failed
+            ? new TaskEvents.Ended(WorkStatus.Failed, GetTaskError(failed), now)
         : new TaskEvents.Ended(WorkStatus.Completed, null, now);
 
     /// <summary>Returns the step with the given id.</summary>
@@ -144,19 +205,25 @@ internal sealed record TaskState
     /// </summary>
     public string? GetOutput()
     {
-        var plan = new StepPlan([.. Steps.Select(step => step.Step)]);
-        List<StepState> done =
-        [
-            .. Steps.Where(step =>
-                step.Status == WorkStatus.Completed && (Ended?.Status != WorkStatus.Completed || plan.FinalSteps.Any(last => last.Id == step.Step.Id))
-            ),
-        ];
+        var done = GetOutputSteps();
         return done switch
         {
             [] => null,
             [var only] when Ended?.Status == WorkStatus.Completed => only.Output,
             _ => new JsonObject(done.Select(step => KeyValuePair.Create(step.Step.Id, StrictJson.ParseNode(step.Output ?? "null")))).ToText(),
         };
+    }
+
+    /// <summary>Returns the steps that make up the task's output: the final steps of a completed task, or otherwise all completed steps.</summary>
+    public List<StepState> GetOutputSteps()
+    {
+        var plan = new StepPlan([.. Steps.Select(step => step.Step)]);
+        return
+        [
+            .. Steps.Where(step =>
+                step.Status == WorkStatus.Completed && (Ended?.Status != WorkStatus.Completed || plan.FinalSteps.Any(last => last.Id == step.Step.Id))
+            ),
+        ];
     }
 
     /// <summary>The final cost if the task is settled, or otherwise the sum of the step costs known so far.</summary>
@@ -170,8 +237,33 @@ internal sealed record TaskState
             : [.. plan.Steps.Select(step => new StepState(step, WorkStatus.Waiting, 0, 0, null, null, null, null, Amount.Zero(begun.Budget.Currency)))];
     }
 
+    // A busy worker can decline for days, so the history keeps only each worker's latest refusal.
+    private static ImmutableList<(StepAttempt Attempt, bool IsDeclined)> BeginAttempt(StepState step, TaskEvents.StepStarted started) =>
+        step
+            .History.RemoveAll(earlier => earlier.IsDeclined && earlier.Attempt.Worker == started.Worker)
+            .Add((new StepAttempt(started.Worker, started.At, null, Amount.Zero(step.Cost.Currency), null), false));
+
+    private static ImmutableList<(StepAttempt Attempt, bool IsDeclined)> UpdateAttempt(StepState step, TaskEvents.StepEnded ended, bool isOpen)
+    {
+        // A step also ends if no worker is found, in which case no attempt is open.
+        if (step.History is not [.., ({ EndedAt: null } last, _)])
+        {
+            return step.History;
+        }
+
+        var attempt = last with { Cost = last.Cost + ended.Cost, EndedAt = isOpen ? null : ended.At, Error = isOpen ? null : ended.Error?.ToErrorText() };
+        return step.History.SetItem(step.History.Count - 1, (attempt, !isOpen && ended.End == StepOutcome.Declined));
+    }
+
     private static StepState ApplyStepEnded(StepState step, TaskEvents.StepEnded ended)
     {
+        var isAsked = ended.End == StepOutcome.Asked;
+
+        // A worker that is too busy for an answer receives the answer again.
+        var question =
+            isAsked ? WorkerQuestion.Parse(ended.Output)
+            : ended.End == StepOutcome.Declined ? step.Question
+            : null;
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
         var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
         var hasTried = ended.End is StepOutcome.Done or StepOutcome.Failed or StepOutcome.Replaced && step.Worker is not null;
@@ -179,10 +271,19 @@ internal sealed record TaskState
         {
             Status =
                 ended.End == StepOutcome.Done ? WorkStatus.Completed
+                : isAsked ? WorkStatus.InputRequired
                 : isExhausted ? WorkStatus.Failed
                 : WorkStatus.Waiting,
             Failures = failures,
-            Output = ended.Output,
+            Output = isAsked ? null : ended.Output,
+            Text = ended.Text,
+            Blocks = ended.Blocks,
+            OutputBytes = GetOutputBytes(ended),
+            IsDenied = ended.End == StepOutcome.Denied,
+            Question = question,
+            QuestionCount = question is null ? 0 : step.QuestionCount + (isAsked ? 1 : 0),
+            SubtaskQuestions = null,
+            History = UpdateAttempt(step, ended, isOpen: question is not null),
             Error = ended.Error,
             Cost = step.Cost + ended.Cost,
             Replaced = ended.End == StepOutcome.Replaced ? step.Replaced.Add((ended.Attempt, step.Worker!.Value)) : step.Replaced,

@@ -29,6 +29,9 @@ internal static class TaskListMessages
     /// </summary>
     public sealed record ReportEnded(TaskId Id, WorkStatus Status, DateTimeOffset At);
 
+    /// <summary>Reports whether a task has an open question. The status is not persisted. No reply is sent.</summary>
+    public sealed record ReportQuestions(TaskId Id, bool HasQuestions);
+
     /// <summary>Requests the worker statistics for a task type. The reply is <see cref="Workers"/>.</summary>
     public sealed record GetWorkers(string TaskType);
 
@@ -56,6 +59,7 @@ internal sealed class TaskListActor : JournaledActor
     private const int SnapshotEvery = 500;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly Dictionary<TaskId, TaskListMessages.ReportEnded> _settling = [];
+    private readonly HashSet<TaskId> _asking = [];
     private TaskListState _state = new();
 
     public TaskListActor(IReadOnlyActorRegistry registry)
@@ -73,10 +77,11 @@ internal sealed class TaskListActor : JournaledActor
             )
         );
         Command<TaskListMessages.ReportEnded>(ended => _settling[ended.Id] = ended);
+        Command<TaskListMessages.ReportQuestions>(report => _ = report.HasQuestions ? _asking.Add(report.Id) : _asking.Remove(report.Id));
         Command<TaskListMessages.GetWorkers>(get => Sender.Tell(new TaskListMessages.Workers(_state.GetWorkerStats(get.TaskType))));
         Command<TaskListMessages.CancelAll>(CancelAll);
         Command<TaskListMessages.ResumeAll>(_ => ResumeAll());
-        Command<TaskCommands.List>(list => Sender.Tell(new TaskList([.. _state.GetPage(list).Select(WithFinalStatus)])));
+        Command<TaskCommands.List>(list => Sender.Tell(new TaskList([.. _state.GetPage(list).Select(WithReportedStatus)])));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -85,8 +90,10 @@ internal sealed class TaskListActor : JournaledActor
     protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "The task could not be persisted, and nothing was done. Check the disk or the database, then retry.");
 
-    private TaskEntry WithFinalStatus(TaskEntry task) =>
-        _settling.TryGetValue(task.Id, out var ended) ? task with { Status = ended.Status, EndedAt = ended.At } : task;
+    private TaskEntry WithReportedStatus(TaskEntry task) =>
+        _settling.TryGetValue(task.Id, out var ended) ? task with { Status = ended.Status, EndedAt = ended.At }
+        : _asking.Contains(task.Id) ? task with { Status = WorkStatus.InputRequired }
+        : task;
 
     private void PersistAndAcknowledge(ITaskListEvent evt, TaskId id, bool isKnown)
     {

@@ -14,7 +14,7 @@ internal static class PlanReader
 {
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
     private static readonly string[] PlanFields = ["steps"];
-    private static readonly string[] StepFields = ["id", "taskType", "tool", "plan", "input", "after", "budget", "tries", "timeoutMs", "output"];
+    private static readonly string[] StepFields = ["id", "taskType", "tool", "plan", "approval", "input", "after", "budget", "tries", "timeoutMs", "output"];
 
     /// <summary>Parses a plan from JSON text. Returns the plan, or a refusal that describes the error.</summary>
     /// <param name="json">A JSON object with a <c>steps</c> array.</param>
@@ -98,9 +98,17 @@ internal static class PlanReader
     private static (StepKind Kind, string Work) ReadTarget(JsonObject step, Currency currency, int depth, string path)
     {
         var (taskType, tool, plan) = (ReadString(step, "taskType", path), ReadString(step, "tool", path), step["plan"]);
-        if (new object?[] { taskType, tool, plan }.Count(w => w is not null) != 1)
+        var approval = ReadString(step, "approval", path);
+        if (new object?[] { taskType, tool, plan, approval }.Count(w => w is not null) != 1)
         {
-            throw new JsonException($"{path} must specify exactly one of taskType, tool or plan.");
+            throw new JsonException($"{path} must specify exactly one of taskType, tool, plan or approval.");
+        }
+
+        if (approval is not null)
+        {
+            return step.FirstOrDefault(field => field is { Key: not ("id" or "approval" or "input" or "after"), Value: not null }).Key is { } unused
+                ? throw new JsonException($"{path}.{unused} does not apply to an approval. Remove it.")
+                : (StepKind.Approval, approval);
         }
 
         if (plan is null)

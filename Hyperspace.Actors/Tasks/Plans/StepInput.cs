@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tasks.Plans;
@@ -26,34 +27,58 @@ internal static class StepInput
         return ids;
     }
 
-    /// <summary>Replaces every reference in an input with its value. Returns a refusal if a reference cannot be resolved.</summary>
+    /// <summary>Replaces every reference in an input with its value. Returns a refusal if a reference cannot be resolved or the result is too large.</summary>
     /// <param name="input">The input as JSON text.</param>
     /// <param name="getOutput">Returns a step's output as JSON text, given the step's id.</param>
     public static (string? Json, Refusal? Refusal) Resolve(string input, Func<string, string> getOutput)
     {
+        var (outputs, length) = (new Dictionary<string, JsonNode?>(StringComparer.Ordinal), 0);
         try
         {
-            return (Replace(StrictJson.ParseNode(input), getOutput).ToText(), null);
+            var json = Replace(StrictJson.ParseNode(input), ResolveWithinLimit).ToText();
+            return length <= ToolLimits.MaxParametersLength
+                ? (json, null)
+                : (
+                    null,
+                    new Refusal(
+                        ErrorCodes.TooLarge,
+                        $"The step's input exceeds {ToolLimits.MaxParametersLength} characters. Nothing was paid for this step. "
+                            + "Refer to a smaller part of the earlier output, or pass a link."
+                    )
+                );
         }
         catch (KeyNotFoundException e)
         {
             return (null, new Refusal(ErrorCodes.InvalidParams, e.Message));
         }
+
+        // A worker can write the plan, so stop copying at the limit, however often the plan refers to a large output.
+        JsonNode? ResolveWithinLimit(string path)
+        {
+            var id = path.Split('.')[0];
+            if (!outputs.TryGetValue(id, out var output))
+            {
+                outputs[id] = output = StrictJson.ParseNode(getOutput(id));
+            }
+
+            var value = length > ToolLimits.MaxParametersLength ? null : ResolvePath(path, output);
+            length += value.ToText().Length;
+            return value;
+        }
     }
 
-    private static JsonNode? Replace(JsonNode? node, Func<string, string> getOutput) =>
+    private static JsonNode? Replace(JsonNode? node, Func<string, JsonNode?> resolve) =>
         node switch
         {
-            JsonObject reference when GetReferencePath(reference) is { } path => ResolvePath(path, getOutput),
-            JsonObject members => new JsonObject(members.Select(m => KeyValuePair.Create(m.Key, Replace(m.Value, getOutput)))),
-            JsonArray items => new JsonArray([.. items.Select(item => Replace(item, getOutput))]),
+            JsonObject reference when GetReferencePath(reference) is { } path => resolve(path),
+            JsonObject members => new JsonObject(members.Select(m => KeyValuePair.Create(m.Key, Replace(m.Value, resolve)))),
+            JsonArray items => new JsonArray([.. items.Select(item => Replace(item, resolve))]),
             _ => node?.DeepClone(),
         };
 
-    private static JsonNode? ResolvePath(string path, Func<string, string> getOutput)
+    private static JsonNode? ResolvePath(string path, JsonNode? value)
     {
         var names = path.Split('.');
-        var value = StrictJson.ParseNode(getOutput(names[0]));
 
         // "a.output.title" is equivalent to "a.title", unless the output itself has an "output" property.
         var hasOutputPrefix = names.Length > 1 && names[1] == Output && (value as JsonObject)?.ContainsKey(Output) != true;

@@ -15,12 +15,15 @@ internal enum StepKind
 
     /// <summary>The step runs a nested plan.</summary>
     Plan,
+
+    /// <summary>The step waits until the task's caller approves its input, and then returns that input.</summary>
+    Approval,
 }
 
 /// <summary>One step of a plan.</summary>
 /// <param name="Id">The step's id: 1 to 64 characters from <c>A–Z a–z 0–9 _ -</c>.</param>
 /// <param name="Kind">How the step is executed.</param>
-/// <param name="Work">The task type, the tool's id or name, or the nested plan as JSON text, depending on the kind of step.</param>
+/// <param name="Work">The task type, the tool's id or name, the nested plan as JSON text, or the approval's question, depending on the kind of step.</param>
 /// <param name="Input">The input as JSON text, in which <c>{"$from": "step.name"}</c> refers to an earlier step's output.</param>
 /// <param name="After">The ids of the steps that must complete first.</param>
 /// <param name="Budget">The maximum cost of the step, or null to use the task's remaining budget.</param>

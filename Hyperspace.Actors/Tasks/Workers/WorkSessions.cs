@@ -22,7 +22,8 @@ internal sealed record WorkSession(string WorkId, SessionId SessionId, bool IsDe
 /// </summary>
 internal static class WorkSessions
 {
-    private const int MaxSessions = 16;
+    // Each answer to a question also takes a session.
+    private const int MaxSessions = 16 + TaskLimits.MaxQuestions;
 
     /// <summary>Begins or reuses the session for a work item. Returns a <see cref="WorkSession"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="services">The peer's services.</param>

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -293,6 +294,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, work.Request.Data, session.SessionId)
             {
                 Traceparent = work.Request.Traceparent,
+                ReplyTo = work.Request.ReplyTo,
             }
         );
 
@@ -300,9 +302,12 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         if (_state.WorkItems.TryGetValue(complete.WorkId, out var work))
         {
-            Sender.Tell(new WorkAcknowledged(complete.WorkId));
+            // A result that cannot be delivered fails the call, so that the caller is refunded immediately.
+            var done = new TaskDone(complete.Output, complete.Error) { Blocks = complete.Blocks };
+            var undeliverable = done.Error is null ? AgentRunner.ToResult(done).Error : null;
+            Sender.Tell(undeliverable is null ? new WorkAcknowledged(complete.WorkId) : ErrorText.Parse(undeliverable));
             _state = _state.Complete(work.Id);
-            End(work, new TaskDone(complete.Output, complete.Error));
+            End(work, done);
         }
         else
         {

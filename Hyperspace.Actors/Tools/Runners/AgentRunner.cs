@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -9,6 +10,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Runners;
@@ -64,6 +66,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), arguments.GetStringOrNull("message") ?? "", data, task.GetRawText())
         {
             Traceparent = TraceContext.Current,
+            ReplyTo = arguments.GetStringOrNull("taskId"),
         };
         var workers = registry.Get<ActorKeys.Workers>();
         try
@@ -78,17 +81,55 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         }
     }
 
-    private static ToolRunResult ToResult(TaskDone done)
+    /// <summary>Converts an agent's result to a tool result. A result that cannot be delivered completely is a failure.</summary>
+    public static ToolRunResult ToResult(TaskDone done)
     {
         if (done.Error is { } error)
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, error);
+            return ErrorText.Parse(error) is { Code: ErrorCodes.TooLarge } tooLarge
+                ? ToolRunResult.Failure(tooLarge.Code, tooLarge.Message)
+                : ToolRunResult.Failure(ErrorCodes.ToolFailed, error);
+        }
+
+        var blocks = done.Blocks.Select(ReadBlock).OfType<ContentBlock>().ToList();
+        if (blocks.Count < done.Blocks.Count)
+        {
+            return ToolRunResult.Failure(
+                ErrorCodes.InvalidParams,
+                "The task failed, because a block in the worker's result is not an MCP content block with a type."
+            );
         }
 
         using var output = StrictJson.Parse(done.Output ?? "null");
-        return output.RootElement.ValueKind == JsonValueKind.String
-            ? ToolRunResult.Success(output.RootElement.GetString()!)
-            : ToolRunResult.Success(output.RootElement.GetRawText(), output.RootElement.GetRawText());
+        var structured = output.RootElement.ValueKind == JsonValueKind.String ? null : output.RootElement.GetRawText();
+
+        // Structured data is repeated as text only if both copies fit.
+        var text =
+            structured is null ? output.RootElement.GetString()!
+            : Encoding.UTF8.GetByteCount(structured) <= ToolLimits.MaxResultBytes / 2 ? structured
+            : "";
+        if (blocks.Count > 0 && text.Length > 0)
+        {
+            blocks.Insert(0, new ContentBlock { Json = new JsonObject { ["type"] = "text", ["text"] = text }.ToJsonString(RelaxedJsonOptions) });
+        }
+        else if (structured is null && blocks.Count > 0)
+        {
+            text = string.Join('\n', blocks.Select(b => ContentBlocks.IsPlainText(b) ? ContentBlocks.GetText(b) : $"[{ContentBlocks.Describe(b)}]"));
+        }
+
+        var run = ToolRunResult.Success(text, structured, blocks);
+        return run.TruncationNote is null
+            ? run
+            : ToolRunResult.Failure(
+                ErrorCodes.TooLarge,
+                $"The task failed, because the worker's result exceeds {ToolLimits.MaxResultBytes} bytes. Request less data, or have the worker return a link."
+            );
+    }
+
+    private static ContentBlock? ReadBlock(string json)
+    {
+        using var document = StrictJson.Parse(json);
+        return ContentBlocks.Read(document.RootElement);
     }
 
     private static string GetTaskType(string configuration)

@@ -13,6 +13,7 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Libp2p;
 using Dto = Hyperspace.Client.Api;
 
@@ -43,6 +44,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                         ? ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(new TaskId(request.TaskId)), MaxWaitDuration, ct))
                         : ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: ct))
             ),
+            ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),
+            ApiMethod.Create((Dto.RecursiveResume request, INotificationSink? client, CancellationToken ct) => ResumeAsync(request, client, ct)),
             ApiMethod.Create(
                 async (Dto.RecursiveList request, CancellationToken ct) =>
                     ApiResults.MapAll(
@@ -69,7 +72,13 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveComplete request, CancellationToken ct) =>
-                    await ReportAsync(new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null), ct)
+                    await ReportAsync(
+                        new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null)
+                        {
+                            Blocks = [.. (request.Blocks ?? []).Select(block => block.GetRawText())],
+                        },
+                        ct
+                    )
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
@@ -95,15 +104,20 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                 FormatStatus(step.Status),
                 step.Work,
                 step.Worker?.Value,
-                step.Attempt,
+                ApiResults.MapAll(step.Attempts, a => new Dto.TaskAttempt(a.Worker?.Value, a.StartedAt, a.EndedAt, a.Cost.ToDecimal(), a.Error)),
                 step.Cost.ToDecimal(),
                 ParseJson(step.Output),
                 step.Error,
                 step.Progress,
-                step.Subtask?.Value
+                step.Subtask?.Value,
+                step.Blocks.All(task.Blocks.Contains) ? [] : ParseBlocks(step.Blocks)
             )),
             task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? GetDefaultAudience(task.Request.Sharing.Folder)) : null,
-            task.IsRecorded && task.Request.Sharing.IncludesResults
+            task.IsRecorded && task.Request.Sharing.IncludesResults,
+            ApiResults.MapAll(task.Questions, q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval)),
+            task.Text,
+            ParseBlocks(task.Blocks),
+            task.Request.ResumedFrom?.Value
         );
 
     private Audience GetDefaultAudience(string? folder) => shareMode == ShareMode.Public ? Audience.Public : directory.GetDefaultAudience(folder);
@@ -140,11 +154,88 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         };
         var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key)) : system.NewTaskId();
         var started = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
-        if (!request.Wait)
+        return request.Wait ? await WaitAsync(started, client, cancellationToken) : ToApi(started);
+    }
+
+    private async Task<Dto.TaskResult> AnswerAsync(Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, request.Input.GetRawText());
+        var answered = await actors.AskAsync<ActorKeys.Tasks, TaskView>(answer, BeginTimeout, cancellationToken);
+        return request.Wait ? await WaitAsync(answered, client, cancellationToken) : ToApi(answered);
+    }
+
+    // The new task's ID is derived from the earlier one, so that two callers or a retry never pay for the remaining steps twice.
+    private async Task<Dto.TaskResult> ResumeAsync(Dto.RecursiveResume request, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        var earlier = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: cancellationToken);
+        if (ValidateResume(earlier) is { } refusal)
         {
-            return ToApi(started);
+            throw JsonRpcException.FromRefusal(refusal);
         }
 
+        var (id, resumed) = await FindSuccessorAsync(earlier.Id, cancellationToken);
+        if (resumed is null)
+        {
+            var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
+            var budget = request.Budget?.ToAmount(earlier.Budget.Currency) ?? earlier.Budget - earlier.Spent;
+            if (request.Budget is null && sessionId is { } payer && (await actors.GetSessionAsync(payer.Value, cancellationToken)).Budget.Remaining is var left)
+            {
+                budget = left.Currency == budget.Currency && left < budget ? left : budget;
+            }
+
+            var taskRequest = earlier.Request with
+            {
+                SessionId = sessionId,
+                Budget = budget,
+                Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : earlier.Request.Timeout,
+                Context = null,
+                Traceparent = TraceContext.Current,
+                ResumedFrom = earlier.Id,
+
+                // The run would lack the reused steps, and their outputs may come from private files.
+                IsShared = false,
+            };
+            var run = new TaskCommands.Run(id, taskRequest) { EarlierSteps = earlier.Steps };
+            resumed = await actors.AskAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken);
+        }
+
+        return request.Wait ? await WaitAsync(resumed, client, cancellationToken) : ToApi(resumed);
+    }
+
+    // Skips successors that failed before any step started, for example because their budget could not be reserved.
+    private async Task<(TaskId Id, TaskView? Task)> FindSuccessorAsync(TaskId id, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            id = new TaskId(DeriveTaskId($"resume\n{id}"));
+            try
+            {
+                var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
+                if (task.Status != WorkStatus.Failed || task.Steps.Any(step => step.Attempts.Count > 0))
+                {
+                    return (id, task);
+                }
+            }
+            catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
+            {
+                return (id, null);
+            }
+        }
+    }
+
+    private static Refusal? ValidateResume(TaskView task) =>
+        task.Steps.FirstOrDefault(step => step.IsDenied) is { } denied
+            ? new Refusal(
+                ErrorCodes.OperationDenied,
+                $"Task {task.Id} cannot be resumed, because the approval in step '{denied.Id}' was denied. Start a new task."
+            )
+        : task.Status is not (WorkStatus.Failed or WorkStatus.Canceled)
+            ? new Refusal(ErrorCodes.Conflict, $"Only a failed or canceled task can be resumed. The status of task {task.Id} is {FormatStatus(task.Status)}.")
+        : null;
+
+    private async Task<Dto.TaskResult> WaitAsync(TaskView task, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        var (taskId, timeout) = (task.Id, task.Request.Timeout);
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
         var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
         try
@@ -165,7 +256,9 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private static SessionId? ToSessionId(string? id) => id is null ? null : new SessionId(id);
 
-    private static string FormatStatus(WorkStatus status) => status.ToString().ToLowerInvariant();
+    private static string FormatStatus(WorkStatus status) => status == WorkStatus.InputRequired ? "input-required" : status.ToString().ToLowerInvariant();
+
+    private static List<JsonElement> ParseBlocks(IReadOnlyList<string> blocks) => [.. blocks.Select(block => ParseJson(block)!.Value)];
 
     private static JsonElement? ParseJson(string? json)
     {

@@ -87,7 +87,8 @@ internal static class TaskWorkers
                     task.Message,
                     ApiResults.ToJsonElement(task.Data),
                     task.SessionId.Value,
-                    task.Traceparent
+                    task.Traceparent,
+                    task.ReplyTo
                 );
                 if (!client.TryNotify(assigned))
                 {

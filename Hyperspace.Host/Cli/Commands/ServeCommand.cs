@@ -8,6 +8,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -20,6 +21,8 @@ namespace Hyperspace.Host.Cli.Commands;
 /// </summary>
 internal static class ServeCommand
 {
+    // The rest of the request is small. The peer checks the exact limit of a result.
+    private const int MaxOutputBytes = ApiLimits.MaxRequestBytes - 1024;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
     public static Command Create()
@@ -209,6 +212,13 @@ internal static class ServeCommand
                 {
                     await Task.Delay(RetryDelay, cancellationToken);
                 }
+                catch (CommandException e) when (error is null && e.Code == ErrorCodes.InvalidParams)
+                {
+                    // Otherwise the caller would wait for the task's timeout.
+                    await Console.Error.WriteLineAsync($"{id}: {Print.EscapeLine(e.Message)}");
+                    await SubmitResultAsync(id, null, "The program's output was rejected as invalid.", cancellationToken);
+                    return;
+                }
             }
         }
     }
@@ -230,7 +240,7 @@ internal static class ServeCommand
         }
 
         using var killOnCancel = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
-        var output = process.StandardOutput.ReadToEndAsync(CancellationToken.None);
+        var output = ReadOutputAsync(process);
         try
         {
             await process.StandardInput.WriteLineAsync(task.ToJsonString(JsonText.Plain));
@@ -242,12 +252,32 @@ internal static class ServeCommand
         }
 
         await process.WaitForExitAsync(CancellationToken.None);
-        if (process.ExitCode != 0)
+        var result = await output is { } text ? ParseOutput(text.TrimEnd()) : null;
+        if (result is null || Encoding.UTF8.GetByteCount(result.ToJsonString(JsonText.Plain)) > MaxOutputBytes)
         {
-            return (null, $"The program exited with code {process.ExitCode}.");
+            return (
+                null,
+                ErrorText.Format(ErrorCodes.TooLarge, "The program's output exceeds about 4 MB. Request less data, or have the worker return a link.")
+            );
         }
 
-        return (ParseOutput((await output).TrimEnd()), null);
+        return process.ExitCode == 0 ? (result, null) : (null, $"The program exited with code {process.ExitCode}.");
+    }
+
+    /// <summary>Reads a program's stdout. Kills the program and returns null as soon as the output is too large to deliver.</summary>
+    private static async Task<string?> ReadOutputAsync(System.Diagnostics.Process process)
+    {
+        var (text, buffer) = (new StringBuilder(), new char[16 * 1024]);
+        while (await process.StandardOutput.ReadAsync(buffer) is var count and > 0)
+        {
+            if (text.Append(buffer, 0, count).Length > MaxOutputBytes)
+            {
+                process.Kill(entireProcessTree: true);
+                return null;
+            }
+        }
+
+        return text.ToString();
     }
 
     private static JsonNode? ParseOutput(string text)

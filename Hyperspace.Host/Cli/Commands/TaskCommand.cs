@@ -12,11 +12,23 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace task</c> command, which delegates tasks to other agents and runs tasks on their behalf.</summary>
 internal static class TaskCommand
 {
+    private const string OutOptionName = "--out";
+    private const int InputRequiredExitCode = 3;
     private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
     private static readonly JsonSerializerOptions Indented = new(JsonText.Plain) { WriteIndented = true };
 
     public static Command Create() =>
-        new("task", "Delegate tasks to other agents, or serve their tasks.") { Run(), Plan(), Get(), List(), Cancel(), ServeCommand.Create() };
+        new("task", "Delegate tasks to other agents, or serve their tasks.")
+        {
+            Run(),
+            Plan(),
+            Get(),
+            Answer(),
+            Resume(),
+            List(),
+            Cancel(),
+            ServeCommand.Create(),
+        };
 
     private static Command Run()
     {
@@ -35,7 +47,7 @@ internal static class TaskCommand
         budget.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         var session = new Option<string?>("--session") { Description = "The session that pays for the task (default: none)." };
         var timeout = new Option<int>("--timeout") { Description = "The timeout for the whole task, in seconds.", DefaultValueFactory = _ => 600 };
-        var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
+        var noWait = CreateNoWaitOption();
         var audience = new Option<string?>("--audience")
         {
             Description = "Use only the workers of this audience: private, a circle's name, or public (default: trusted peers and the circle in use).",
@@ -44,7 +56,19 @@ internal static class TaskCommand
         {
             Description = "Record the task with this reward, from 0 to 1, if it completes (default: not recorded).",
         };
-        return new Command("run", "Delegate a task to other agents.") { task, type, plan, budget, session, timeout, noWait, audience, reward }.WithApiCall(
+        return new Command("run", "Delegate a task to other agents.")
+        {
+            task,
+            type,
+            plan,
+            budget,
+            session,
+            timeout,
+            noWait,
+            audience,
+            reward,
+            ResultFiles.CreateOutOption(),
+        }.WithApiCall(
             async (parsed, client, ct) =>
             {
                 var started = await client.CallAsync(
@@ -88,12 +112,76 @@ internal static class TaskCommand
 
     private static Command Get()
     {
-        var (id, wait) = (CreateTaskIdArgument(), new Option<bool>("--wait") { Description = "Wait for the task to finish." });
-        return new Command("get", "Show a task's status and result.") { id, wait }.WithApiCall(
+        var (id, wait) = (CreateTaskIdArgument(), new Option<bool>("--wait") { Description = "Wait until the task finishes or asks a question." });
+        return new Command("get", "Show a task's status and result.") { id, wait, ResultFiles.CreateOutOption() }.WithApiCall(
             (parsed, client, ct) =>
                 parsed.GetValue(wait)
                     ? WaitForCompletionAsync(client, parsed.GetValue(id)!, ct)
                     : client.CallAsync("recursive.get", new JsonObject { ["taskId"] = parsed.GetValue(id) }, ct),
+            PrintTask,
+            GetExitCode
+        );
+    }
+
+    private static Command Answer()
+    {
+        var (id, noWait) = (CreateTaskIdArgument(), CreateNoWaitOption());
+        var answer = new Argument<string>("ANSWER") { Description = "The answer, as text or JSON. For an approval, yes or no." };
+        var step = new Option<string?>("--step") { Description = "The step that asked (default: the step with the only open question)." };
+        return new Command("answer", "Answer a task's question, or approve or deny a step.")
+        {
+            id,
+            answer,
+            step,
+            noWait,
+            ResultFiles.CreateOutOption(),
+        }.WithApiCall(
+            async (parsed, client, ct) =>
+            {
+                var parameters = new JsonObject
+                {
+                    ["taskId"] = parsed.GetValue(id),
+                    ["input"] = ParseJsonOrString(parsed.GetValue(answer)!),
+                    ["stepId"] = parsed.GetValue(step),
+                    ["wait"] = false,
+                };
+                var answered = await client.CallAsync("recursive.answer", parameters, ct);
+                return parsed.GetValue(noWait) ? answered : await WaitForCompletionAsync(client, parsed.GetValue(id)!, ct);
+            },
+            PrintTask,
+            GetExitCode
+        );
+    }
+
+    private static Command Resume()
+    {
+        var (id, noWait) = (CreateTaskIdArgument(), CreateNoWaitOption());
+        var budget = new Option<string?>("--budget") { Description = "The maximum cost of the remaining steps, in USDC (default: the task's unspent budget)." };
+        budget.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
+        var session = new Option<string?>("--session") { Description = "The session that pays for the remaining steps (default: the task's session)." };
+        var timeout = new Option<int?>("--timeout") { Description = "The timeout for the remaining steps, in seconds (default: the task's timeout)." };
+        return new Command("resume", "Continue a failed or canceled task without repeating its completed steps.")
+        {
+            id,
+            budget,
+            session,
+            timeout,
+            noWait,
+            ResultFiles.CreateOutOption(),
+        }.WithApiCall(
+            async (parsed, client, ct) =>
+            {
+                var parameters = new JsonObject
+                {
+                    ["taskId"] = parsed.GetValue(id),
+                    ["budget"] = parsed.GetValue(budget) is { } maxCost ? decimal.Parse(maxCost, CultureInfo.InvariantCulture) : null,
+                    ["sessionId"] = parsed.GetValue(session),
+                    ["timeoutMs"] = parsed.GetValue(timeout) * 1000L,
+                    ["wait"] = false,
+                };
+                var resumed = await client.CallAsync("recursive.resume", parameters, ct);
+                return parsed.GetValue(noWait) ? resumed : await WaitForCompletionAsync(client, resumed!["taskId"]!.GetValue<string>(), ct);
+            },
             PrintTask,
             GetExitCode
         );
@@ -114,7 +202,7 @@ internal static class TaskCommand
         );
     }
 
-    /// <summary>Long-polls until a task finishes, because a task can outlast the timeout of a single API call.</summary>
+    /// <summary>Long-polls until a task finishes or asks a question, because a task can outlast the timeout of a single API call.</summary>
     private static async Task<JsonNode?> WaitForCompletionAsync(ApiClient client, string taskId, CancellationToken cancellationToken)
     {
         while (true)
@@ -134,7 +222,15 @@ internal static class TaskCommand
 
     private static Argument<string> CreateTaskIdArgument() => new("TASK") { Description = "The task ID, as printed by 'hyperspace task run'." };
 
-    private static int GetExitCode(JsonNode? task) => task!["status"]!.GetValue<string>() == "failed" ? 1 : 0;
+    private static Option<bool> CreateNoWaitOption() => new("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
+
+    private static int GetExitCode(JsonNode? task) =>
+        task!["status"]!.GetValue<string>() switch
+        {
+            "failed" => 1,
+            "input-required" => InputRequiredExitCode,
+            _ => 0,
+        };
 
     private static void PrintTask(ParseResult parsed, JsonNode? task)
     {
@@ -150,9 +246,20 @@ internal static class TaskCommand
             Console.Out.WriteLine();
         }
 
-        if (task["output"] is { } output)
+        PrintValue(task["text"]);
+        PrintValue(task["output"]);
+        if (parsed.CommandResult.Command.Options.Any(option => option.Name == OutOptionName))
         {
-            Print.Lines(output.GetValueKind() == JsonValueKind.String ? output.GetValue<string>() : output.ToJsonString(Indented));
+            ResultFiles.SaveBlocks(task["blocks"], parsed.GetValue<DirectoryInfo?>(OutOptionName));
+        }
+
+        PrintReferences(task["blocks"]!.AsArray(), $"{task["text"]}{task["output"]}");
+        foreach (var question in task["questions"]!.AsArray())
+        {
+            PrintValue(question!["data"]);
+            PrintValue(question["text"]);
+            var answer = question["approval"]!.GetValue<bool>() ? "yes|no" : "ANSWER";
+            Console.Error.WriteLine($"To continue, run: hyperspace task answer {task["taskId"]} {answer} --step {question["stepId"]}");
         }
 
         var error = task["error"]?.GetValue<string>();
@@ -164,6 +271,26 @@ internal static class TaskCommand
         {
             var results = task["sharedResults"]!.GetValue<bool>() ? "with" : "without";
             Console.Error.WriteLine($"The run was shared with '{Print.EscapeLine(audience)}', {results} results.");
+        }
+    }
+
+    private static void PrintValue(JsonNode? value)
+    {
+        if (value is not null)
+        {
+            Print.Lines(value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString(Indented));
+        }
+    }
+
+    // Links and embedded text are not saved as files. The output of many workers already includes them.
+    private static void PrintReferences(JsonArray blocks, string printed)
+    {
+        foreach (var block in blocks)
+        {
+            if (((block!["resource"] as JsonObject)?["text"] ?? block["uri"]) is { } value && !printed.Contains(value.ToString(), StringComparison.Ordinal))
+            {
+                PrintValue(value);
+            }
         }
     }
 

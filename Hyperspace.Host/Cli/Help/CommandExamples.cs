@@ -84,6 +84,8 @@ internal static class CommandExamples
         "task run 'Compare SQLite and PostgreSQL' --type research --budget 0.5",
         "task plan 'Compare SQLite and PostgreSQL' > plan.json",
         "task get TASK_ID --wait",
+        "task answer TASK_ID Oslo",
+        "task resume TASK_ID --budget 0.2",
         "task list",
         "task cancel TASK_ID",
         "task serve research --price 0.05 -- python3 research.py",

@@ -114,7 +114,7 @@ internal static class RequestReader
             value,
             value.ValueKind == JsonValueKind.String ? value.GetString()!.Length : value.GetRawText().Length,
             "characters",
-            member.MaxLength ?? DefaultMaxText,
+            member.MaxItemLength ?? member.MaxLength ?? DefaultMaxText,
             path
         );
     }

@@ -1,0 +1,102 @@
+using System.Text;
+using System.Text.Json;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Tasks.Execution;
+
+/// <content>Handles answers to workers' questions and to approvals. A parent task stores a copy of each subtask's open questions.</content>
+internal sealed partial record TaskExecution
+{
+    /// <summary>Handles the caller's answer. The answer is persisted, forwarded to the subtask that asked, or refused.</summary>
+    /// <param name="stepId">The step that asked, or null if only one question is open.</param>
+    /// <param name="input">The answer as JSON text.</param>
+    /// <param name="now">The current time.</param>
+    public TaskExecution Answer(string? stepId, string input, DateTimeOffset now)
+    {
+        if (State is null)
+        {
+            return Emit(new TaskEffects.ReplyToSender(null));
+        }
+
+        if (IsOverdue || State.Questions.FindAll(open => stepId is null || open.StepId == stepId) is not [var question])
+        {
+            return Emit(new TaskEffects.ReplyToSender(CreateNoQuestionRefusal()));
+        }
+
+        if (ValidateAnswer(question, input) is { } invalid)
+        {
+            return Emit(new TaskEffects.ReplyToSender(invalid));
+        }
+
+        input = UntrustedJson.Sanitize(input)!;
+        var path = question.StepId.Split('.', 2);
+        var step = State.GetStep(path[0]);
+        if (path is [_, var inner])
+        {
+            return Emit(new TaskEffects.ForwardAnswer(step, new(TaskValidation.GetSubtaskId(Id, step.Step.Id, step.Attempt), inner, input)));
+        }
+
+        if (step.Question is { } asked)
+        {
+            var parameters = WorkerInput.WithWorkId(
+                WorkerInput.CreateAnswer(step.Input!, input, asked.TaskId, asked.ContextId),
+                TaskValidation.GetSubtaskId(Id, step.Step.Id, step.Attempt + 1).Value
+            );
+            return Persist(new TaskEvents.StepStarted(step.Step.Id, step.Attempt + 1, step.Worker, parameters, now) { PriceMicro = step.PriceMicro });
+        }
+
+        var denial = new Refusal(ErrorCodes.OperationDenied, "The approval was denied. The decision is final, so the steps that depend on it were not run.");
+        return EndStep(step, ParseApproval(input) == true ? new(StepOutcome.Done, step.Input, null, Zero) : new(StepOutcome.Denied, null, denial, Zero), now);
+    }
+
+    /// <summary>Handles a subtask's reply to a forwarded answer. The caller's reply follows once this task no longer lists the question.</summary>
+    public TaskExecution OnSubtaskAnswered(TaskEffects.ForwardAnswer forward, Reply<TaskView> reply) =>
+        reply.Value is { } subtask
+        && State is { Ended: null }
+        && State.GetStep(forward.Step.Step.Id) is { Status: WorkStatus.Working } step
+        && step.Attempt == forward.Step.Attempt
+        && GetNewerQuestions(step, subtask) is { } asked
+            ? Persist(asked)
+            : Emit(new TaskEffects.ReplyToSender(reply.Refusal));
+
+    private TaskExecution OnSubtaskAsked(StepState step, TaskView subtask) =>
+        GetNewerQuestions(step, subtask) is { } asked
+            ? Emit(new TaskEffects.RunSubtask(step with { SubtaskQuestions = asked })).Persist(asked)
+            : Emit(new TaskEffects.RunSubtask(step));
+
+    private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask) =>
+        subtask.QuestionsVersion > (step.SubtaskQuestions?.Version ?? 0) ? new(step.Step.Id, subtask.QuestionsVersion, subtask.Questions) : null;
+
+    private Refusal CreateNoQuestionRefusal() =>
+        State!.Ended is not null || IsOverdue
+            ? new Refusal(ErrorCodes.Conflict, $"Task {Id} has ended and accepts no answer. Call recursive.get for its outcome.")
+        : State.Questions.IsEmpty ? new Refusal(ErrorCodes.Conflict, $"Task {Id} has no open question. Call recursive.get for its status.")
+        : new Refusal(
+            ErrorCodes.InvalidParams,
+            $"Name the step to answer. The steps with an open question are {string.Join(", ", State.Questions.Select(open => $"'{open.StepId}'"))}."
+        );
+
+    private static Refusal? ValidateAnswer(TaskQuestion question, string input) =>
+        Encoding.UTF8.GetByteCount(input) > TaskLimits.MaxInputBytes
+            ? new Refusal(ErrorCodes.TooLarge, $"The answer exceeds {TaskLimits.MaxInputBytes} bytes. Send a shorter answer.")
+        : UntrustedJson.Sanitize(input) is null
+            ? new Refusal(ErrorCodes.InvalidParams, $"Invalid answer: expected JSON with unique property names and at most {UntrustedJson.MaxDepth} levels.")
+        : question.IsApproval && ParseApproval(input) is null
+            ? new Refusal(ErrorCodes.InvalidParams, $"Step '{question.StepId}' is an approval. Answer yes or no.")
+        : null;
+
+    private static bool? ParseApproval(string input)
+    {
+        using var answer = StrictJson.Parse(input);
+        var text = answer.RootElement.ValueKind == JsonValueKind.String ? answer.RootElement.GetString()! : input;
+        return text.Trim().ToUpperInvariant() switch
+        {
+            "YES" or "TRUE" => true,
+            "NO" or "FALSE" => false,
+            _ => null,
+        };
+    }
+}
