@@ -304,6 +304,27 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
             (await pair.Payer.Api.CallAsync(method, new JsonObject { ["query"] = "woodcuts" }))!.AsArray().Any(found => found!["id"]!.GetValue<string>() == id);
     }
 
+    [SkippableFact]
+    public async Task Plan_answers_the_question_of_an_agent_and_returns_its_files()
+    {
+        var pair = await pairs.ReadyAsync();
+        var id = await AnnounceAsync(pair, partner.Url);
+        var plan = $$"""{"steps":[{"id":"city","tool":"{{id}}","input":"ask"},{"id":"report","tool":"{{id}}","input":"report","after":["city"]}]}""";
+        var run = new JsonObject
+        {
+            ["task"] = "x",
+            ["budget"] = 1,
+            ["plan"] = JsonNode.Parse(plan),
+        };
+        var asking = (await pair.Payer.Api.CallAsync("recursive.run", run))!;
+        Assert.Equal("Which city?", asking["questions"]![0]!["text"]!.GetValue<string>());
+
+        var answer = new JsonObject { ["taskId"] = asking["taskId"]!.DeepClone(), ["input"] = "Oslo" };
+        var done = (await pair.Payer.Api.CallAsync("recursive.answer", answer))!;
+        Assert.Equal(("Oslo it is.", 2), (done["steps"]![0]!["output"]!.GetValue<string>(), done["output"]!["pages"]!.GetValue<int>()));
+        Assert.Equal(["text", "resource", "image"], done["blocks"]!.AsArray().Select(b => b!["type"]!.GetValue<string>()));
+    }
+
     private static async Task<string> AnnounceAsync(PaidPair pair, JsonNode card, decimal price = 0.002m)
     {
         var announced = await pair.Payee.Api.CallAsync("bridge.announceA2AAgent", new JsonObject { ["agentCard"] = card, ["price"] = price });

@@ -1,0 +1,207 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Tests.Tasks;
+
+/// <content>Tests questions, approvals, attempts and the limits of outputs.</content>
+public partial class TaskExecutionDecisionTests
+{
+    private const string ApprovalPlan = """
+        {"steps":[
+        {"id":"ok","approval":"Send?"},
+        {"id":"other","taskType":"sum"},
+        {"id":"send","taskType":"sum","after":["ok"]}]}
+        """;
+
+    private const string NestedPlan =
+        """{"steps":[{"id":"outer","tries":3,"plan":{"steps":[{"id":"ok","approval":"Send?"}]}},{"id":"other","taskType":"sum"}]}""";
+
+    private static readonly StepRouted NoWorker = new(null, "1");
+    private static readonly InvocationResult WhichCity = Success with
+    {
+        Structured = """{"state":"input-required","taskId":"t-7","contextId":"c-7","question":"Which city?","data":{"options":["Oslo"]}}""",
+    };
+
+    [Fact]
+    public void Answer_after_a_restart_goes_to_the_worker_that_asked_and_continues_its_attempt()
+    {
+        var task = Driver.Funded().Route(First).Wait(1).Reply(WhichCity).Restart();
+        Assert.Empty(task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Effects.OfType<TaskEffects.CallTool>());
+        var view = task.Execution.GetView()!;
+        Assert.Equal((WorkStatus.InputRequired, WorkStatus.InputRequired), (view.Status, view.Steps[0].Status));
+        Assert.Equal(new TaskQuestion(Step, "Which city?", """{"options":["Oslo"]}""", IsApproval: false), Assert.Single(view.Questions));
+
+        var call = task.Do(t => t.Answer(null, "\"Oslo\"", task.Now)).Single<TaskEffects.CallTool>();
+        Assert.Equal((First.Worker, 2, """{"message":"Oslo","taskId":"t-7","contextId":"c-7"}"""), (call.Worker, call.Step.Attempt, call.Step.Input));
+        Assert.Equal(ErrorCodes.Conflict, task.Do(t => t.Answer(null, "\"Oslo\"", task.Now)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
+
+        view = task.Wait(1).Reply(Success).Execution.GetView()!;
+        Assert.Equal((WorkStatus.Completed, "\"3\""), (view.Status, view.Output));
+        Assert.Equal(new StepAttempt(First.Worker, DateTimeOffset.UnixEpoch, task.Now, Amount.MicroUsdc(2), null), Assert.Single(view.Steps[0].Attempts));
+    }
+
+    [Theory]
+    [InlineData(ErrorCodes.RateLimited, true)]
+    [InlineData(ErrorCodes.ToolFailed, false)]
+    public void Answer_stays_with_a_busy_worker_but_not_with_a_failed_one(string code, bool isPinned)
+    {
+        var task = Driver.Funded().Route(First).Reply(WhichCity);
+        task.Do(t => t.Answer(null, "\"Oslo\"", task.Now)).Reply(Error(code));
+        Assert.Equal(isPinned, task.Single<TaskEffects.Route>().Step.IsPinned);
+    }
+
+    [Theory]
+    [InlineData(true, WorkStatus.Canceled)]
+    [InlineData(false, WorkStatus.Failed)]
+    public void Waiting_task_can_be_canceled_and_times_out(bool isCanceled, WorkStatus status)
+    {
+        var task = Driver.Funded().Route(First).Reply(WhichCity);
+        task.Do(t => isCanceled ? t.Cancel(task.Now) : t.OnDeadlinePassed(task.Now)).Single<TaskEffects.Settle>();
+        var view = task.Execution.GetView()!;
+        Assert.Equal((status, WorkStatus.Canceled, 0), (view.Status, view.Steps[0].Status, view.Questions.Count));
+        Assert.Equal(ErrorCodes.Conflict, task.Do(t => t.Answer(null, "\"Oslo\"", task.Now)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
+    }
+
+    [Fact]
+    public void Worker_that_never_stops_asking_fails_the_task()
+    {
+        var task = Driver.Funded().Route(First);
+        for (var i = 0; i < TaskLimits.MaxQuestions; i++)
+        {
+            task.Reply(WhichCity).Do(t => t.Answer(null, "1", task.Now)).Single<TaskEffects.CallTool>();
+        }
+
+        Assert.Equal(WorkStatus.Failed, task.Reply(WhichCity).State.Ended?.Status);
+    }
+
+    [Fact]
+    public void Attempts_list_each_failure_and_only_the_latest_refusal_of_a_busy_worker()
+    {
+        var busy = Error(ErrorCodes.RateLimited);
+        var task = Driver.Funded().Route(Second).Reply(busy).Route(First).Reply(Error(ErrorCodes.ToolFailed)).Route(Second).Reply(busy).Route(Second);
+        (ToolId?, bool, string?)[] expected = [(First.Worker, true, "TOOL_FAILED: Injected failure."), (Second.Worker, false, null)];
+        Assert.Equal(expected, task.Execution.GetView()!.Steps[0].Attempts.Select(attempt => (attempt.Worker, attempt.EndedAt is not null, attempt.Error)));
+    }
+
+    [Theory]
+    [InlineData("true", true)]
+    [InlineData("\" Yes\"", true)]
+    [InlineData("false", false)]
+    [InlineData("\"no\"", false)]
+    public void Approval_decides_whether_its_dependents_run(string answer, bool isApproved)
+    {
+        var task = Start(ApprovalPlan, "ok");
+        Assert.Equal(new TaskQuestion("ok", "Send?", "1", IsApproval: true), Assert.Single(task.State.Questions));
+        task.Do(t => t.Answer("ok", answer, task.Now));
+        Assert.Equal(isApproved, task.Effects.OfType<TaskEffects.Route>().Any(route => route.Step.Step.Id == "send"));
+        Assert.Equal(isApproved ? null : ErrorCodes.OperationDenied, task.State.Ended?.Error?.Code);
+    }
+
+    [Theory]
+    [InlineData("ok", "\"no, but maybe yes\"")]
+    [InlineData("ok", "1")]
+    [InlineData("ok", "not JSON")]
+    [InlineData("send", "true")]
+    public void Unclear_answer_is_refused_and_the_approval_stays_open(string stepId, string answer)
+    {
+        var task = Start(ApprovalPlan, "ok");
+        Assert.Equal(ErrorCodes.InvalidParams, task.Do(t => t.Answer(stepId, answer, task.Now)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
+        Assert.Single(task.State.Questions);
+    }
+
+    [Fact]
+    public void Worker_cannot_pose_as_an_approval_and_two_questions_need_a_step_id()
+    {
+        var task = Start(ApprovalPlan, "ok");
+        var posing = Success with { Structured = """{"state":"input-required","taskId":"t","question":"Send?","stepId":"ok","approval":true}""" };
+        task.Do(t => t.OnRouted("other", First, task.Now)).Do(t => t.OnToolReplied("other", 1, posing, task.Now));
+        Assert.Equal([("ok", true), ("other", false)], task.State.Questions.Select(question => (question.StepId, question.IsApproval)));
+        Assert.Equal(ErrorCodes.InvalidParams, task.Do(t => t.Answer(null, "true", task.Now)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
+    }
+
+    [Fact]
+    public void Denial_survives_in_a_task_that_resumes_it()
+    {
+        var denied = Start(ApprovalPlan, "ok").Do(t => t.Answer(null, "false", DateTimeOffset.UnixEpoch)).Execution.GetView()!;
+        var task = new Driver().Do(t => t.Run(denied.Request, denied.Steps)).Do(t => t.Begin(denied.Request, DateTimeOffset.UnixEpoch));
+        Assert.Empty(task.Effects.OfType<TaskEffects.Route>());
+        Assert.Equal(ErrorCodes.OperationDenied, task.State.Ended?.Error?.Code);
+    }
+
+    [Fact]
+    public void Late_reply_of_a_subtask_does_not_hide_its_newer_question()
+    {
+        var task = Start(NestedPlan, "outer");
+        task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "First?"), task.Now));
+        var forward = task.Do(t => t.Answer("outer.ok", "true", task.Now)).Single<TaskEffects.ForwardAnswer>();
+        Assert.Equal("ok", forward.Answer.StepId);
+        task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(3, "Second?"), task.Now)).Single<TaskEffects.RunSubtask>();
+        task.Do(t => t.OnSubtaskAnswered(forward, Asking(2, "") with { Questions = [] })).Single<TaskEffects.ReplyToSender>();
+        Assert.Equal("Second?", Assert.Single(task.Restart().State.Questions).Text);
+    }
+
+    [Fact]
+    public void Failed_step_ends_the_task_and_cancels_a_subtask_that_waits_for_an_answer()
+    {
+        var task = Start(NestedPlan, "outer");
+        task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "Send?"), task.Now)).Do(t => t.OnRouted("other", Error(ErrorCodes.BudgetExceeded), task.Now));
+        Assert.Equal(WorkStatus.Failed, task.State.Ended?.Status);
+        Assert.Equal("outer", Assert.Single(task.Single<TaskEffects.CancelSteps>().Steps).Step.Id);
+    }
+
+    [Theory]
+    [InlineData("Two seats are free.", "Two seats are free.")]
+    [InlineData("{ \"seats\": 2 }", null)]
+    public void Text_beside_a_structured_output_is_returned_unless_it_repeats_the_data(string content, string? text)
+    {
+        var task = Driver.Funded().Route(First).Reply(Success with { Content = content, Structured = """{"seats":2}""" });
+        Assert.Equal(text, task.Execution.GetView()!.Text);
+    }
+
+    [Fact]
+    public void Truncated_result_fails_the_task_and_keeps_the_part_that_was_paid_for()
+    {
+        var view = Driver.Funded().Route(First).Reply(Success with { TruncationNote = "Omitted: the rest." }).Execution.GetView()!;
+        Assert.Equal((WorkStatus.Failed, "\"3\""), (view.Status, view.Steps[0].Output));
+        Assert.StartsWith(ErrorCodes.TooLarge, view.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Outputs_beyond_the_total_limit_fail_the_task()
+    {
+        var (task, half) = (Start(Plan), Success with { Content = new string('x', TaskLimits.MaxTotalOutputBytes / 2) });
+        foreach (var id in new[] { "a", "b" })
+        {
+            task.Do(t => t.OnRouted(id, First, task.Now)).Do(t => t.OnToolReplied(id, 1, half, task.Now));
+        }
+
+        Assert.Equal((WorkStatus.Completed, ErrorCodes.TooLarge), (task.State.GetStep("a").Status, task.State.Ended?.Error?.Code));
+    }
+
+    [Fact]
+    public void Input_that_repeats_a_large_output_is_refused()
+    {
+        var input = new JsonArray([.. Enumerable.Range(0, 10_000).Select(_ => new JsonObject { ["$from"] = "a" })]).ToJsonString();
+        var output = $"\"{new string('x', 600_000)}\"";
+        Assert.Equal(ErrorCodes.TooLarge, StepInput.Resolve(input, _ => output).Refusal?.Code);
+    }
+
+    private static Driver Start(string plan, string? stepWithoutWorker = null)
+    {
+        var task = Driver.Begun(Request with { Plan = plan }).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
+        return stepWithoutWorker is null ? task : task.Do(t => t.OnRouted(stepWithoutWorker, NoWorker, task.Now));
+    }
+
+    private static TaskView Asking(int version, string question) =>
+        Driver.Funded().Execution.GetView()! with
+        {
+            QuestionsVersion = version,
+            Questions = [new TaskQuestion("ok", question, null, IsApproval: true)],
+        };
+}

@@ -1,0 +1,222 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Memory;
+
+namespace Hyperspace.Tests.Tasks;
+
+/// <summary>Tests questions, approvals, resumed tasks, files and large outputs, with paid workers on another peer.</summary>
+public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : IClassFixture<TaskInteractionTests.TwoPeers>
+{
+    private const decimal Price = 0.01m;
+
+    [Fact]
+    public async Task Question_in_a_nested_plan_survives_a_restart_and_is_answered_to_the_same_worker()
+    {
+        await using var agent = await ServeAsync("book", task =>
+            task["replyTo"] is { } asked
+                ? $"Booked {task["task"]} for {asked}."
+                : JsonNode.Parse("""{"state":"input-required","taskId":"trip-7","question":"Which city?"}""")
+        );
+        var asking = await RunAsync("""{"id":"trip","plan":{"steps":[{"id":"hotel","taskType":"book"}]}}""");
+        var taskId = Text(asking["taskId"]);
+        await peers.RestartCallerAsync();
+
+        var waiting = await CallAsync("recursive.get", new { taskId, wait = true });
+        Assert.Equal(("input-required", "input-required"), (Text(waiting["status"]), Text(waiting["steps"]![0]!["status"])));
+        Assert.Equal("""[{"stepId":"trip.hotel","text":"Which city?","data":null,"approval":false}]""", waiting["questions"]!.ToJsonString());
+        await Eventually.TrueAsync(async () =>
+            (await CallAsync("recursive.list", new { })).AsArray().Any(task => Text(task!["taskId"]) == taskId && Text(task["status"]) == "input-required")
+        );
+
+        var done = await CallAsync("recursive.answer", new { taskId, input = "Oslo" });
+        Assert.Equal(("Booked Oslo for trip-7.", 2 * Price, 2), (Text(done["output"]), Spent(done), agent.Tasks.Count));
+    }
+
+    [Fact]
+    public async Task Denied_approval_in_a_planners_plan_is_not_retried_and_cannot_be_resumed()
+    {
+        await using var sender = await ServeAsync("send", _ => "sent");
+        await using var planner = await ServeAsync("make-plan", _ =>
+            JsonNode.Parse("""{"steps":[{"id":"ok","approval":"Send?"},{"id":"send","taskType":"send","after":["ok"]}]}""")
+        );
+        var asking = await RunAsync("""{"id":"planner","taskType":"make-plan"},{"id":"do","tries":3,"plan":{"$from":"planner"}}""");
+        var taskId = Text(asking["taskId"]);
+        Assert.True(asking["questions"]![0]!["approval"]!.GetValue<bool>());
+
+        var denied = await CallAsync("recursive.answer", new { taskId, input = "no" });
+        Assert.StartsWith("OPERATION_DENIED: The approval was denied.", Text(denied["error"]), StringComparison.Ordinal);
+        Assert.Single(denied["steps"]![1]!["attempts"]!.AsArray());
+        Assert.Equal(ErrorCodes.OperationDenied, await GetErrorCodeAsync("recursive.resume", new { taskId }));
+        Assert.Equal(ErrorCodes.Conflict, await GetErrorCodeAsync("recursive.answer", new { taskId, input = "yes" }));
+        Assert.Equal((0, 1), (sender.Tasks.Count, planner.Tasks.Count));
+    }
+
+    [Fact]
+    public async Task Resumed_task_runs_and_pays_for_only_its_unfinished_steps()
+    {
+        var isBroken = true;
+        await using var writer = await ServeAsync("write", task => $"{task["task"]}+");
+        await using var printer = await ServeAsync("print", task => isBroken ? throw new InvalidDataException("No paper.") : $"{task["task"]} printed");
+        var asking = await RunAsync(
+            """
+            {"id":"draft","taskType":"write"},
+            {"id":"ok","approval":"Print?","input":{"$from":"draft"}},
+            {"id":"finish","input":{"$from":"ok"},"plan":{"steps":[
+                {"id":"edit","taskType":"write"},{"id":"print","taskType":"print","tries":1,"input":{"$from":"edit"}}]}}
+            """
+        );
+        var taskId = Text(asking["taskId"]);
+        Assert.Equal("x+", Text(asking["questions"]![0]!["data"]));
+        Assert.Equal(ErrorCodes.Conflict, await GetErrorCodeAsync("recursive.resume", new { taskId }));
+        Assert.Equal("failed", Text((await CallAsync("recursive.answer", new { taskId, input = true }))["status"]));
+
+        isBroken = false;
+        var sessionId = Text((await CallAsync("state.begin", new { budget = new { max = 0.5 } }))["id"]);
+        Assert.Equal(
+            ErrorCodes.BudgetExceeded,
+            await GetErrorCodeAsync(
+                "recursive.resume",
+                new
+                {
+                    taskId,
+                    sessionId,
+                    budget = 2,
+                }
+            )
+        );
+        var done = await CallAsync("recursive.resume", new { taskId, sessionId });
+        Assert.Equal(("x++ printed", Price, taskId), (Text(done["output"]), Spent(done), Text(done["resumedFrom"])));
+        Assert.Equal(Text(done["taskId"]), Text((await CallAsync("recursive.resume", new { taskId }))["taskId"]));
+        Assert.Equal((2, 2), (writer.Tasks.Count, printer.Tasks.Count));
+    }
+
+    [Fact]
+    public async Task File_of_a_worker_reaches_the_result_through_a_nested_plan()
+    {
+        var file = new JsonObject
+        {
+            ["type"] = "resource",
+            ["resource"] = new JsonObject { ["uri"] = "file:///report.pdf", ["blob"] = Convert.ToBase64String(new byte[100_000]) },
+        };
+        await using var agent = await peers.ServeAsync("report", async (self, task) =>
+        {
+            var result = new JsonObject
+            {
+                ["taskId"] = Text(task["taskId"]),
+                ["output"] = "Here.",
+                ["blocks"] = new JsonArray(file.DeepClone()),
+            };
+            await self.CallAsync("recursive.complete", result);
+            return null;
+        });
+        var done = await RunAsync("""{"id":"outer","plan":{"steps":[{"id":"inner","taskType":"report"}]}}""");
+        Assert.True(JsonNode.DeepEquals(new JsonArray(new JsonObject { ["type"] = "text", ["text"] = "Here." }, file.DeepClone()), done["blocks"]));
+        Assert.Empty(done["steps"]![0]!["blocks"]!.AsArray());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Output_of_four_megabytes_is_delivered(bool isStructured)
+    {
+        var (text, type) = (new string('x', 4_000_000), isStructured ? "large-data" : "large-text");
+        await using var agent = await ServeAsync(type, _ => isStructured ? new JsonArray(text) : (JsonNode)text);
+        var done = await RunAsync($$"""{"id":"a","taskType":"{{type}}"}""");
+        Assert.Equal((null, Price), (done["error"]?.ToString(), Spent(done)));
+        Assert.Equal(text, Text(isStructured ? done["output"]![0] : done["output"]));
+    }
+
+    [Fact]
+    public async Task Program_output_of_any_size_is_delivered_or_fails_once_and_is_refunded()
+    {
+        const string Script = """head -c "$(sed 's/.*"task":"\([0-9]*\)".*/\1/')" /dev/zero | tr '\0' x""";
+        using var serve = Cli.Start(null, "task", "serve", "bytes", "--price", "0.01", "--data", peers.WorkerData, "--", "sh", "-c", Script);
+        try
+        {
+            Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
+            await peers.DiscoverAsync("bytes");
+            var done = await RunAsync("""{"id":"a","taskType":"bytes","input":"600000"}""");
+            Assert.Equal((600_000, Price), (Text(done["output"]).Length, Spent(done)));
+
+            // The peer rejects the first size. The second size does not fit in a request to the peer.
+            foreach (var size in new[] { 4_150_000, 5_000_000 })
+            {
+                var failed = await RunAsync($$"""{"id":"a","taskType":"bytes","input":"{{size}}"}""");
+                Assert.StartsWith(ErrorCodes.TooLarge, Text(failed["error"]), StringComparison.Ordinal);
+                Assert.Equal((0m, 1), (Spent(failed), failed["steps"]![0]!["attempts"]!.AsArray().Count));
+            }
+        }
+        finally
+        {
+            serve.Kill(entireProcessTree: true);
+        }
+    }
+
+    [Fact]
+    public async Task Command_line_resumes_a_canceled_task_and_answers_its_approval()
+    {
+        var taskId = Text((await RunAsync("""{"id":"ok","approval":"Ship it?"}"""))["taskId"]);
+        Assert.Equal("canceled", Text((await CallAsync("recursive.cancel", new { taskId }))["status"]));
+
+        var resumed = await Cli.RunAsync(null, "task", "resume", taskId, "--data", peers.CallerData);
+        Assert.Equal((3, "x\nShip it?\n"), (resumed.ExitCode, resumed.Output));
+        var hint = resumed.Errors.Split('\n')[0].Replace("yes|no", "yes", StringComparison.Ordinal).Split("hyperspace ")[1];
+        var answered = await Cli.RunAsync(null, [.. hint.Split(' '), "--data", peers.CallerData]);
+        Assert.Equal((0, "x\n"), (answered.ExitCode, answered.Output));
+    }
+
+    private static string Text(JsonNode? node) => node?.GetValue<string>() ?? "";
+
+    private static decimal Spent(JsonNode task) => task["spent"]!.GetValue<decimal>();
+
+    private Task<TaskAgent> ServeAsync(string taskType, Func<JsonNode, JsonNode?> work) => peers.ServeAsync(taskType, (_, task) => Task.FromResult(work(task)));
+
+    private Task<JsonNode> RunAsync(string steps) =>
+        CallAsync("recursive.run", JsonNode.Parse($$$"""{"task":"x","budget":1,"timeoutMs":120000,"plan":{"steps":[{{{steps}}}]}}""")!);
+
+    private async Task<JsonNode> CallAsync(string method, object parameters) => (await peers.Caller.CallAsync(method, parameters))!;
+
+    private async Task<string?> GetErrorCodeAsync(string method, object parameters) =>
+        (await Assert.ThrowsAsync<CommandException>(() => CallAsync(method, parameters))).Code;
+
+    /// <summary>A caller and a worker's peer in one circle.</summary>
+    public sealed class TwoPeers : IAsyncLifetime
+    {
+        private MemoryNetwork _network = null!;
+        private MemoryNetwork.Member _worker = null!;
+
+        internal MemoryNetwork.Member Caller { get; private set; } = null!;
+
+        internal string CallerData => Path.GetDirectoryName(Caller.Peer.TokenFile)!;
+
+        internal string WorkerData => Path.GetDirectoryName(_worker.Peer.TokenFile)!;
+
+        public async Task InitializeAsync()
+        {
+            _network = await MemoryNetwork.StartAsync(2);
+            (_worker, Caller) = (_network.Members[0], _network.Members[1]);
+        }
+
+        public async Task DisposeAsync() => await _network.DisposeAsync();
+
+        internal async Task RestartCallerAsync()
+        {
+            await _network.LeaveAsync(Caller);
+            Caller = await _network.JoinAsync(Caller.Name);
+        }
+
+        internal async Task<TaskAgent> ServeAsync(string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work)
+        {
+            var agent = await TaskAgent.ServeAsync(_worker.Peer.Api, await File.ReadAllTextAsync(_worker.Peer.TokenFile), taskType, work, (double)Price);
+            await DiscoverAsync(taskType);
+            return agent;
+        }
+
+        internal Task DiscoverAsync(string taskType) =>
+            Eventually.TrueAsync(async () =>
+                (await Caller.CallAsync("tool.discover", new { capabilities = new[] { $"task.{taskType}" } }))!.AsArray().Count > 0
+            );
+    }
+}
