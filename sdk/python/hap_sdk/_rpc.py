@@ -24,7 +24,12 @@ def request(method: str, params: Mapping[str, Any]) -> Tuple[str, bytes]:
     """Encode a request and return its ID and JSON body."""
     request_id = new_id()
     call = {"jsonrpc": "2.0", "id": request_id, "method": method, "params": params}
-    return request_id, json.dumps(call, allow_nan=False, default=_to_json).encode()
+    return request_id, encode(call)
+
+
+def encode(value: Any) -> bytes:
+    """Encode a value as JSON. Only unpaired surrogates are escaped, because escapes would triple the size of non-ASCII text."""
+    return json.dumps(value, allow_nan=False, ensure_ascii=False, default=_to_json).encode(errors="backslashreplace")
 
 
 def result(response: Union[str, bytes]) -> Any:

@@ -275,6 +275,14 @@ class RealPeers(unittest.TestCase):
 
         asyncio.run(run())
 
+    def test_large_result_is_delivered_and_a_result_beyond_the_limit_fails_the_task(self) -> None:
+        def repeat(task: Task) -> str:
+            return "ø" * int(task.task)
+
+        with self.provider.recursive.serve("repeat", repeat):
+            self.assertEqual(1_000_000, len(self.provider.recursive.run("1000000", task_type="repeat").output))
+            self.assertRegex(self.provider.recursive.run("3000000", task_type="repeat").error or "", "^TOO_LARGE")
+
     def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
         ended: List[str] = []
 

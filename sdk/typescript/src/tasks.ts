@@ -8,6 +8,8 @@ import { blocksOf } from './files.js'
 const reconnectDelayMs = 1000
 const maxErrorLength = 2000
 const maxUnsentResults = 32
+// The peer closes the connection on a larger request, which would look like an outage.
+const maxResultBytes = 4 * 1024 * 1024 - 1024
 
 /** A task assigned to this worker. Tool calls and subtasks that use its `sessionId` are paid from the task's earnings. */
 export interface Task extends AssignedTask {
@@ -123,6 +125,7 @@ export class Worker {
     const { taskId, result } = work
     const hasFailed = !result || 'error' in result
     try {
+      if (Buffer.byteLength(JSON.stringify(result ?? {})) > maxResultBytes) throw new RangeError("TOO_LARGE: The worker's result exceeds about 4 MB.")
       await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId, ...result })
       this.#running.delete(taskId)
     } catch (error) {

@@ -108,6 +108,16 @@ test('files and questions pass through tools and tasks', { skip }, async () => {
   await serving
 })
 
+test('a large result is delivered, and a result beyond the limit fails the task', { skip }, async () => {
+  const ended = new AbortController()
+  const serving = worker.recursive.serve('repeat', ({ data }) => 'ø'.repeat(data), { signal: ended.signal })
+  await waitForWorker('repeat')
+  assert.equal((await caller.recursive.run({ task: 1_000_000, taskType: 'repeat', budget: 0 })).output.length, 1_000_000)
+  assert.match((await caller.recursive.run({ task: 3_000_000, taskType: 'repeat', budget: 0 })).error, /^TOO_LARGE/)
+  ended.abort()
+  await serving
+})
+
 test('a caller receives progress and can cancel a task, and the output is optional', { skip }, async () => {
   const aborted = []
   const serving = worker.recursive.serve('wait', async ({ task, signal, progress }) => {

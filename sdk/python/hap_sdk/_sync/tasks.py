@@ -8,6 +8,7 @@ from typing import Any, Callable, Dict, Mapping, Optional
 
 from .. import api
 from .._arguments import check_task_handler
+from .._rpc import encode
 from ..errors import HAPError, TaskError
 from ..files import blocks_of
 from ..records import read
@@ -20,6 +21,8 @@ from .streams import Stream
 _RECONNECT_DELAY = 1.0
 _MAX_ERROR_LENGTH = 2000
 _MAX_UNSENT_RESULTS = 32
+# The peer closes the connection on a larger request, which would look like an outage.
+_MAX_RESULT_BYTES = 4 * 1024 * 1024 - 1024
 _UNAVAILABLE_CODES = ("NO_PEER", "CONNECTION_LOST", "TIMEOUT")
 _log = logging.getLogger("hap_sdk")
 
@@ -152,6 +155,8 @@ class Worker:
         """Send a task's result. If the peer is unavailable, the result is sent again when the peer redelivers the task."""
         result = task._result or {}
         try:
+            if len(encode(result)) > _MAX_RESULT_BYTES:
+                raise ValueError("TOO_LARGE: The worker's result exceeds about 4 MB.")
             self._caller.call("recursive.fail" if "error" in result else "recursive.complete", {"taskId": task.task_id, **result})
             self._tasks.pop(task.task_id, None)
         except (HAPError, TypeError, ValueError) as error:
