@@ -182,6 +182,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             Traceparent = state.Begun.Request.Traceparent,
+            RequiresCompleteResult = true,
 
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),

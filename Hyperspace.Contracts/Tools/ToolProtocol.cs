@@ -258,6 +258,9 @@ public static class ToolCommands
         /// </summary>
         public bool CancelsEarlierCall { get; init; }
 
+        /// <summary>Whether a remote provider must fail and refund the call instead of returning a result that the size limit cut.</summary>
+        public bool RequiresCompleteResult { get; init; }
+
         /// <summary>The folder that local tools may read during this call, or null to use the folders that are configured for the peer.</summary>
         public string? Folder { get; init; }
 

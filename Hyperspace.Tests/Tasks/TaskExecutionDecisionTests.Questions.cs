@@ -167,9 +167,18 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Truncated_result_fails_the_task_and_keeps_the_part_that_was_paid_for()
     {
-        var view = Driver.Funded().Route(First).Reply(Success with { TruncationNote = "Omitted: the rest." }).Execution.GetView()!;
+        var view = Driver.Funded().Route(First).Reply(Success with { TruncationNote = "The result exceeds the limit." }).Execution.GetView()!;
         Assert.Equal((WorkStatus.Failed, "\"3\""), (view.Status, view.Steps[0].Output));
         Assert.StartsWith(ErrorCodes.TooLarge, view.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1, "The query has more than 3 rows.")]
+    [InlineData(2_500_000, "The result exceeds the limit. Omitted: the structured result.")]
+    public void Paged_result_or_complete_text_succeeds_and_reports_the_omission(int length, string note)
+    {
+        var view = Driver.Funded().Route(First).Reply(Success with { Content = new string('x', length), TruncationNote = note }).Execution.GetView()!;
+        Assert.Equal((WorkStatus.Completed, $"[{note}]"), (view.Status, view.Text));
     }
 
     [Fact]

@@ -3,6 +3,8 @@ using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Memory;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Tasks;
 
@@ -155,6 +157,28 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     }
 
     [Fact]
+    public async Task Result_that_the_provider_would_truncate_fails_and_is_refunded()
+    {
+        // The response fits the limit. Its text does not, because UTF-8 needs two bytes for each of these characters.
+        var body = Enumerable.Repeat((byte)0xF8, 3_000_000).ToArray();
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => Results.Bytes(body, "text/plain; charset=iso-8859-1")));
+        var tool = new
+        {
+            name = "latin",
+            description = "Returns a long text.",
+            inputSchema = new { type = "object" },
+            capabilities = new[] { "task.latin" },
+            provider = new { type = "http", url = site.Urls.First() },
+            price = Price,
+        };
+        await peers.Worker.CallAsync("tool.register", tool);
+        await peers.DiscoverAsync("latin");
+        var failed = await RunAsync("""{"id":"a","tool":"latin","input":{}}""");
+        Assert.StartsWith("TOO_LARGE: The result exceeds the limit", Text(failed["error"]), StringComparison.Ordinal);
+        Assert.Equal(0, Spent(failed));
+    }
+
+    [Fact]
     public async Task Command_line_resumes_a_canceled_task_and_answers_its_approval()
     {
         var taskId = Text((await RunAsync("""{"id":"ok","approval":"Ship it?"}"""))["taskId"]);
@@ -185,18 +209,19 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     public sealed class TwoPeers : IAsyncLifetime
     {
         private MemoryNetwork _network = null!;
-        private MemoryNetwork.Member _worker = null!;
+
+        internal MemoryNetwork.Member Worker { get; private set; } = null!;
 
         internal MemoryNetwork.Member Caller { get; private set; } = null!;
 
         internal string CallerData => Path.GetDirectoryName(Caller.Peer.TokenFile)!;
 
-        internal string WorkerData => Path.GetDirectoryName(_worker.Peer.TokenFile)!;
+        internal string WorkerData => Path.GetDirectoryName(Worker.Peer.TokenFile)!;
 
         public async Task InitializeAsync()
         {
             _network = await MemoryNetwork.StartAsync(2);
-            (_worker, Caller) = (_network.Members[0], _network.Members[1]);
+            (Worker, Caller) = (_network.Members[0], _network.Members[1]);
         }
 
         public async Task DisposeAsync() => await _network.DisposeAsync();
@@ -209,7 +234,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
 
         internal async Task<TaskAgent> ServeAsync(string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work)
         {
-            var agent = await TaskAgent.ServeAsync(_worker.Peer.Api, await File.ReadAllTextAsync(_worker.Peer.TokenFile), taskType, work, (double)Price);
+            var agent = await TaskAgent.ServeAsync(Worker.Peer.Api, await File.ReadAllTextAsync(Worker.Peer.TokenFile), taskType, work, (double)Price);
             await DiscoverAsync(taskType);
             return agent;
         }

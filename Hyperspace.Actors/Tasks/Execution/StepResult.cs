@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -83,16 +84,15 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return done with { End = StepOutcome.Asked };
         }
 
-        done = done with { Text = result.Structured is { } structured && !IsRedundant(result.Content, structured) ? result.Content : null };
+        // Local tools and older providers return cut results. Later steps must not build on one, but the step keeps the part that arrived.
+        var text = result.Structured is { } structured && !IsRedundant(result.Content, structured) ? result.Content : null;
+        if (ToolRunResult.CheckComplete(result.Content, result.TruncationNote) is { } error)
+        {
+            return done with { End = StepOutcome.Fatal, Error = error, Text = text };
+        }
 
-        // Later steps must not build on a partial result. The step keeps the part that was paid for.
-        return result.TruncationNote is { } omitted
-            ? done with
-            {
-                End = StepOutcome.Fatal,
-                Error = new Refusal(ErrorCodes.TooLarge, $"The worker's result is incomplete. The step's output holds the part that arrived. {omitted}"),
-            }
-            : done.Validate(schema);
+        var note = result.TruncationNote is { } omitted && !result.Content.Contains(omitted, StringComparison.Ordinal) ? $"[{omitted}]" : null;
+        return (done with { Text = note is null ? text : $"{text}\n{note}".TrimStart() }).Validate(schema);
     }
 
     // Many tools repeat their structured result as text.

@@ -349,6 +349,7 @@ internal sealed partial class RemoteToolCall(InvocationServices services, ToolCo
             Agreed = voucher is null ? null : ToolDescriptors.ToWire(new ToolPrice(price)),
             ToEnd = Command.IdempotencyKey is not null,
             Cancel = cancel,
+            CompleteOnly = Command.RequiresCompleteResult,
         };
 
     private void ReportOutcome(RemoteCallAttempt attempt, Amount? paid)

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
@@ -252,8 +253,15 @@ internal sealed partial class ToolInvokeHandler(
         }
 
         // A call that was interrupted right after its payment has no run. Its cancellation takes the run's place, so that the payment is refunded.
-        Task<ToolOutcome> RunToolAsync(CancellationToken limit) =>
-            request.Cancel ? Task.FromResult(InFlightToolRuns.CreateCanceledOutcome()) : calls.RunAsync(tool, request.Params, key, call.Caller, limit);
+        async Task<ToolOutcome> RunToolAsync(CancellationToken limit)
+        {
+            var outcome = request.Cancel
+                ? InFlightToolRuns.CreateCanceledOutcome()
+                : await calls.RunAsync(tool, request.Params, key, call.Caller, limit).ConfigureAwait(false);
+            return request.CompleteOnly && outcome.Ok && ToolRunResult.CheckComplete(outcome.Content, outcome.LeftOut) is { } error
+                ? new ToolOutcome { Error = error.ToErrorText(), DurationUs = outcome.DurationUs }
+                : outcome;
+        }
 
         async Task<ToolOutcome> RunFreeAsync(CancellationToken limit) =>
             calls.ReportServed(tool, new(caller), price, await RunToolAsync(limit).ConfigureAwait(false));

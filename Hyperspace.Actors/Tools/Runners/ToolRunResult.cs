@@ -18,6 +18,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
 
     private const int MaxMessageLength = 2000;
     private const int MaxListedOmissions = 5;
+    private const string OverLimit = "The result exceeds the limit";
 
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
@@ -56,6 +57,17 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         Truncate(
             new ToolRunResult(false, content, structured, ErrorText.Format(code, Truncation.ToLength(message, MaxMessageLength))) { Blocks = blocks ?? [] }
         );
+
+    /// <summary>
+    /// Returns an error if the size limit cut a result, or null. A tool's own paging does not count, nor does the loss of a structured copy of the whole text.
+    /// </summary>
+    /// <param name="content">The result's text, which ends with the note if text or files were omitted.</param>
+    /// <param name="note">The result's <see cref="TruncationNote"/>.</param>
+    public static Refusal? CheckComplete(string content, string? note) =>
+        note?.StartsWith(OverLimit, StringComparison.Ordinal) == true
+        && (content.EndsWith($"[{note}]", StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(content) < ToolLimits.MaxResultBytes / 2)
+            ? new Refusal(ErrorCodes.TooLarge, note)
+            : null;
 
     /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
     public static ToolRunResult FromOutcome(ToolOutcome outcome)
@@ -154,8 +166,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         var names =
             string.Join("; ", omitted.Take(MaxListedOmissions)) + (omitted.Count > MaxListedOmissions ? $"; {omitted.Count - MaxListedOmissions} more" : "");
         var truncationNote =
-            $"The result exceeds the limit of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} content blocks. Request less data per call. "
-            + $"Omitted: {names}.";
+            $"{OverLimit} of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} content blocks. Request less data per call. " + $"Omitted: {names}.";
         return run with { Content = appendNote ? $"{content}\n[{truncationNote}]" : content, Structured = structured, TruncationNote = truncationNote };
 
         bool TryReserve(int bytes)
