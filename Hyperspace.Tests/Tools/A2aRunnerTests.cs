@@ -97,6 +97,21 @@ public sealed class A2aRunnerTests : IDisposable
         Assert.StartsWith(ErrorCodes.InvalidParams, (await CallAsync(site, """{"message":"go","contextId":"chat"}""")).Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("agent.json", "http://127.0.0.2:9/a2a", "http://127.0.0.2:9/a2a")]
+    [InlineData("agent-card.json", "http://0.0.0.0:9/a2a?v=1", "http://127.0.0.1:9/a2a?v=1")]
+    [InlineData("agent-card.json", "http://[::]:9/", "http://127.0.0.1:9/")]
+    [InlineData("agent-card.json", "/a2a/x", "SITE/a2a/x")]
+    public async Task Card_at_the_legacy_path_or_without_a_host_is_callable(string file, string declared, string expected)
+    {
+        await using var site = await LoopbackSite.StartAsync(app => app.MapGet($"/.well-known/{file}", () => Results.Json(new { name = "a", url = declared })));
+        var address = site.Urls.Single();
+        var read = await new AgentCardReader(_http).ReadAsync(
+            new ToolCommands.AnnounceAgent(address, Amount.MicroUsdc(0), [], new Dictionary<string, string>())
+        );
+        Assert.Equal(expected.Replace("SITE", address, StringComparison.Ordinal), read.Profile?.Interface?.Url);
+    }
+
     [Fact]
     public async Task Card_is_fetched_from_the_agent_url_with_credentials_only_after_a_401()
     {

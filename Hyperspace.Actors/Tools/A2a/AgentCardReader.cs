@@ -47,7 +47,8 @@ internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, s
 /// <param name="http">The HTTP clients for agents.</param>
 internal sealed class AgentCardReader(A2aHttpClients http)
 {
-    private const string WellKnownPath = "/.well-known/agent-card.json";
+    // Older agents serve their card only at the second path.
+    private static readonly string[] WellKnownPaths = ["/.well-known/agent-card.json", "/.well-known/agent.json"];
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(15);
     private static readonly Dictionary<string, string> NoHeaders = [];
 
@@ -75,7 +76,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
         var (json, isUntrusted, reason) = await FetchAsync(url, command.Headers, timeout.Token).ConfigureAwait(false);
         return json is null
             ? Refused($"No agent card was found: {reason}. Pass the card's JSON or its exact URL.")
-            : AgentProfile.Parse(json).Profile switch
+            : AgentProfile.Parse(json, url).Profile switch
             {
                 { Interface: { } i } when isUntrusted && IsPrivate(new Uri(i.Url)) => Refused(
                     $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
@@ -99,7 +100,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
         PublicAddresses.IsLoopback(url.Host) || (IPAddress.TryParse(url.Host.Trim('[', ']'), out var ip) && !PublicAddresses.IsPublic(ip));
 
     /// <summary>
-    /// Fetches an agent card. A URL that ends in .json is fetched directly. For any other URL, tries A2A's well-known path first and then the URL itself.
+    /// Fetches an agent card. A URL that ends in .json is fetched directly. For any other URL, tries A2A's well-known paths first and then the URL itself.
     /// </summary>
     private async Task<(string? Json, bool IsForeign, string Reason)> FetchAsync(
         Uri url,
@@ -109,7 +110,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     {
         Uri[] candidates = url.AbsolutePath.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
             ? [url]
-            : [new Uri(url.GetLeftPart(UriPartial.Path).TrimEnd('/') + WellKnownPath), url];
+            : [.. WellKnownPaths.Select(path => new Uri(url.GetLeftPart(UriPartial.Path).TrimEnd('/') + path)), url];
         var reasons = new List<string>();
         foreach (var candidate in candidates)
         {

@@ -36,7 +36,9 @@ internal sealed partial record AgentProfile(
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = UntrustedJson.MaxDepth, AllowDuplicateProperties = false };
 
     /// <summary>Parses an agent card. Returns the profile, or a refusal if the card is invalid.</summary>
-    public static (AgentProfile? Profile, Refusal? Refusal) Parse(string json)
+    /// <param name="json">The card.</param>
+    /// <param name="source">The URL from which the card was fetched, which completes the card's URLs. Null if the card was not fetched.</param>
+    public static (AgentProfile? Profile, Refusal? Refusal) Parse(string json, Uri? source = null)
     {
         JsonDocument document;
         try
@@ -50,11 +52,11 @@ internal sealed partial record AgentProfile(
 
         using (document)
         {
-            return Parse(document.RootElement);
+            return Parse(document.RootElement, source);
         }
     }
 
-    private static (AgentProfile? Profile, Refusal? Refusal) Parse(JsonElement card)
+    private static (AgentProfile? Profile, Refusal? Refusal) Parse(JsonElement card, Uri? source)
     {
         if (card.ValueKind != JsonValueKind.Object || card.GetStringOrNull("name") is not { } name || string.IsNullOrWhiteSpace(name))
         {
@@ -62,7 +64,7 @@ internal sealed partial record AgentProfile(
         }
 
         var skills = card.GetArrayOrEmpty("skills").ToList();
-        var interfaces = GetInterfaces(card).ToList();
+        var interfaces = GetInterfaces(card, source).ToList();
         var usable = interfaces.Find(i => i.Usable is not null).Usable;
         return (
             new AgentProfile(
@@ -93,7 +95,7 @@ internal sealed partial record AgentProfile(
     private static (AgentProfile?, Refusal?) Refused(string reason) =>
         (null, new Refusal(ErrorCodes.InvalidParams, $"Invalid 'agentCard': {reason} Pass an A2A agent card or its http(s) URL."));
 
-    private static IEnumerable<(AgentInterface? Usable, string Name)> GetInterfaces(JsonElement card)
+    private static IEnumerable<(AgentInterface? Usable, string Name)> GetInterfaces(JsonElement card, Uri? source)
     {
         var streams = card.TryGetProperty("capabilities", out var capabilities) && capabilities.GetBooleanOrFalse("streaming");
         foreach (var i in card.GetArrayOrEmpty("supportedInterfaces"))
@@ -120,6 +122,7 @@ internal sealed partial record AgentProfile(
 
         (AgentInterface?, string) CreateInterface(string? url, string? binding, string version, string tenant)
         {
+            url = source is null ? url : CompleteUrl(url, source);
             var (isRest, isLegacy) = (binding?.ToUpperInvariant() == "HTTP+JSON", version.StartsWith("0.", StringComparison.Ordinal));
             var isUsable =
                 (isRest ? !isLegacy : binding is null || binding.Equals("JSONRPC", StringComparison.OrdinalIgnoreCase))
@@ -129,6 +132,15 @@ internal sealed partial record AgentProfile(
             return (isUsable ? new AgentInterface(url!, isRest, isLegacy, tenant, streams) : null, $"{binding} {version} at '{Truncate(url ?? "", 100)}'");
         }
     }
+
+    // An agent that does not know its own host name declares only a path, or the wildcard address on which it listens.
+    private static string? CompleteUrl(string? url, Uri source) =>
+        url is ['/', ..] ? source.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped) + url
+        : Uri.TryCreate(url, UriKind.Absolute, out var declared) && declared.Host is "0.0.0.0" or "[::]"
+            ? new UriBuilder(declared) { Host = source.Host }
+                .Uri
+                .AbsoluteUri
+        : url;
 
     private static string BuildDescription(JsonElement card, IReadOnlyCollection<JsonElement> skills)
     {
