@@ -33,6 +33,10 @@ public class JsonSchemaTests
     [InlineData("""{"properties":{"a":{"multipleOf":0.1}}}""", """{"a":0.3}""", """{"a":0.35}""")]
     [InlineData("""{"properties":{"a":{"minLength":2,"maxLength":3}}}""", """{"a":"😀😀"}""", """{"a":"😀"}""")]
     [InlineData("""{"properties":{"a":{"pattern":"^(?=x)x+$"}}}""", """{"a":"xx"}""", """{"a":"y"}""")]
+    [InlineData("""{"properties":{"a":{"pattern":"^https\\:\\/\\/"}}}""", """{"a":"https://a"}""", """{"a":"http://a"}""")]
+    [InlineData("""{"properties":{"a":{"pattern":"^[\\p{L}\\p{N}_]+$"}}}""", """{"a":"𠮷田"}""", """{"a":"😀田"}""")]
+    [InlineData("""{"properties":{"a":{"pattern":"^.{1,2}$"}}}""", """{"a":"😀😀"}""", """{"a":"😀😀😀"}""")]
+    [InlineData("""{"properties":{"a":{"pattern":"^([a-z]|😀)+$"}}}""", """{"a":"a😀"}""", """{"a":"a𠮷"}""")]
     [InlineData("""{"not":{"required":["a"]}}""", """{"b":1}""", """{"a":1}""")]
     public void Each_keyword_accepts_the_valid_value_and_rejects_the_invalid_one(string schema, string good, string bad)
     {

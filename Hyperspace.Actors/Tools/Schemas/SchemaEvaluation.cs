@@ -248,7 +248,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         {
             if (schema.Patterns[pattern] is { } regex)
             {
-                return regex.IsMatch(value);
+                return regex.IsMatch(value) || (SupplementaryCharacters.Substitute(value) is { } substituted && regex.IsMatch(substituted));
             }
         }
         catch (RegexMatchTimeoutException)
