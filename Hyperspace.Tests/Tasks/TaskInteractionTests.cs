@@ -156,6 +156,24 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         }
     }
 
+    [ThoroughFact]
+    public async Task Program_that_leaves_a_background_process_completes_when_it_exits()
+    {
+        // The background process holds stdout for as long as the serve command runs.
+        const string Script = "(while kill -0 $PPID; do sleep 1; done) 2>/dev/null & echo done";
+        using var serve = Cli.Start(null, "task", "serve", "daemon", "--price", "0.01", "--data", peers.WorkerData, "--", "sh", "-c", Script);
+        try
+        {
+            Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
+            await peers.DiscoverAsync("daemon");
+            Assert.Equal("done", Text((await RunAsync("""{"id":"a","taskType":"daemon"}"""))["output"]));
+        }
+        finally
+        {
+            serve.Kill(entireProcessTree: true);
+        }
+    }
+
     [Fact]
     public async Task Result_that_the_provider_would_truncate_fails_and_is_refunded()
     {

@@ -24,6 +24,7 @@ internal static class ServeCommand
     // The rest of the request is small. The peer checks the exact limit of a result.
     private const int MaxOutputBytes = ApiLimits.MaxRequestBytes - 1024;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OutputGracePeriod = TimeSpan.FromSeconds(2);
 
     public static Command Create()
     {
@@ -240,6 +241,7 @@ internal static class ServeCommand
         }
 
         using var killOnCancel = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
+        using var stdout = process.StandardOutput;
         var output = ReadOutputAsync(process);
         try
         {
@@ -264,20 +266,47 @@ internal static class ServeCommand
         return process.ExitCode == 0 ? (result, null) : (null, $"The program exited with code {process.ExitCode}.");
     }
 
-    /// <summary>Reads a program's stdout. Kills the program and returns null as soon as the output is too large to deliver.</summary>
+    /// <summary>
+    /// Reads a program's stdout. Kills the program and returns null as soon as the output is too large to deliver. A background process can keep stdout open
+    /// indefinitely, so reading stops shortly after the program exits.
+    /// </summary>
     private static async Task<string?> ReadOutputAsync(System.Diagnostics.Process process)
     {
-        var (text, buffer) = (new StringBuilder(), new char[16 * 1024]);
-        while (await process.StandardOutput.ReadAsync(buffer) is var count and > 0)
+        using var bytes = new MemoryStream();
+        var (buffer, deadline) = (new byte[64 * 1024], WaitForGracePeriodAsync());
+        while (true)
         {
-            if (text.Append(buffer, 0, count).Length > MaxOutputBytes)
+            // WhenAny prefers its first task, so output that is already in the pipe is read even after the deadline.
+            var read = process.StandardOutput.BaseStream.ReadAsync(buffer, CancellationToken.None).AsTask();
+            if (await Task.WhenAny(read, deadline) != read)
+            {
+                await Console.Error.WriteLineAsync("The program exited, but a background process still holds its stdout. Later output is discarded.");
+                break;
+            }
+
+            var count = await read;
+            if (count == 0)
+            {
+                break;
+            }
+
+            bytes.Write(buffer, 0, count);
+            if (bytes.Length > MaxOutputBytes)
             {
                 process.Kill(entireProcessTree: true);
                 return null;
             }
         }
 
-        return text.ToString();
+        bytes.Position = 0;
+        using var text = new StreamReader(bytes, process.StandardOutput.CurrentEncoding);
+        return await text.ReadToEndAsync(CancellationToken.None);
+
+        async Task WaitForGracePeriodAsync()
+        {
+            await process.WaitForExitAsync(CancellationToken.None);
+            await Task.Delay(OutputGracePeriod, CancellationToken.None);
+        }
     }
 
     private static JsonNode? ParseOutput(string text)
