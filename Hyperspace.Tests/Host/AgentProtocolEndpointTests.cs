@@ -59,6 +59,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     [InlineData("POST runs", """{"command":{"resume":"a","goto":"b"}}""", "command.goto")]
     [InlineData("POST runs", """{"command":{"resume":"a"}}""", "command.resume")]
     [InlineData("POST runs", """{"command":{"resume":"a"},"input":"b"}""", "command")]
+    [InlineData("POST runs", """{"messages":[["user","a","b"]]}""", "messages")]
     [InlineData("POST runs/a/cancel?action=pause", null, "action")]
     [InlineData("GET runs/a/stream?checkpoint_id=a", null, "checkpoint_id")]
     [InlineData("POST runs/search", """{"status":"done"}""", "status")]
@@ -148,6 +149,20 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     [InlineData(
         """{"messages":[{"role":"user","content":[{"type":"text","text":"a"},{"type":"image","url":"u"}]}]}""",
         """{"messages":[{"role":"user","content":[{"type":"text","text":"a"},{"type":"image","url":"u"}]}]}""",
+        null
+    )]
+    [InlineData("""{"input":{"messages":[["human","a"]]}}""", "\"a\"", null)]
+    [InlineData("""{"input":{"messages":["a"]}}""", "\"a\"", null)]
+    [InlineData("""{"input":{"messages":"a"}}""", "\"a\"", null)]
+    [InlineData("""{"input":{"messages":{"role":"user","content":"a"}}}""", "\"a\"", null)]
+    [InlineData(
+        """{"messages":[["developer","s"],{"type":"AIMessageChunk","content":"a"}]}""",
+        """{"messages":[{"role":"system","content":"s"},{"role":"assistant","content":"a"}]}""",
+        null
+    )]
+    [InlineData(
+        """{"messages":["a",{"role":"assistant","content":null,"tool_calls":[{"id":"1"}]}]}""",
+        """{"messages":[{"role":"user","content":"a"},{"role":"assistant","content":"","tool_calls":[{"id":"1"}]}]}""",
         null
     )]
     public void Run_input_becomes_the_task_input(string body, string input, string? taskType)

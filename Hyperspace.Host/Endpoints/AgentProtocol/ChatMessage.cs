@@ -15,16 +15,25 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// </param>
 internal sealed record ChatMessage(string Id, string Role, string Text, string? Fields = null)
 {
-    private static readonly (string Role, string Type)[] Names = [("user", "human"), ("assistant", "ai"), ("system", "system"), ("tool", "tool")];
+    // The first entry of a role has the type that the peer returns.
+    private static readonly (string Role, string Type)[] Names =
+    [
+        ("user", "human"),
+        ("assistant", "ai"),
+        ("assistant", "AIMessageChunk"),
+        ("system", "system"),
+        ("system", "developer"),
+        ("tool", "tool"),
+    ];
 
-    /// <summary>Parses a client's list of messages. Returns null if the list is absent.</summary>
+    /// <summary>Parses a client's list of messages, or a single message. Returns null if the value is absent.</summary>
     /// <exception cref="AgentProtocolException">The value is not a list of messages.</exception>
     public static IReadOnlyList<ChatMessage>? ParseList(JsonElement? given) =>
         given switch
         {
             null or { ValueKind: JsonValueKind.Null } => null,
             { ValueKind: JsonValueKind.Array } messages => [.. messages.EnumerateArray().Select(Parse)],
-            _ => throw AgentProtocolException.Invalid("'messages' must be an array, for example [{\"role\":\"user\",\"content\":\"…\"}]."),
+            { } single => [Parse(single)],
         };
 
     /// <summary>Converts messages to the JSON array that clients expect.</summary>
@@ -48,13 +57,29 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
     public JsonArray? GetBlocks() =>
         ToJson()["content"] is JsonArray blocks && blocks.Any(block => block!["type"]?.ToString() is not (null or "text")) ? blocks : null;
 
-    private static ChatMessage Parse(JsonElement message)
+    // LangChain also accepts a string or a [role, content] pair as a message.
+    private static ChatMessage Parse(JsonElement message) =>
+        message.ValueKind switch
+        {
+            JsonValueKind.Object => ParseObject(message),
+            JsonValueKind.String => new ChatMessage(Guid.NewGuid().ToString(), "user", message.GetString()!),
+            JsonValueKind.Array when message.GetArrayLength() == 2 && message[0].ValueKind == JsonValueKind.String => ParseObject(
+                JsonSerializer.SerializeToElement(new Dictionary<string, JsonElement> { ["role"] = message[0], ["content"] = message[1] })
+            ),
+            _ => throw AgentProtocolException.Invalid(
+                "Invalid 'messages': expected objects such as {\"role\":\"user\",\"content\":\"…\"}, [role, content] pairs or strings."
+            ),
+        };
+
+    private static ChatMessage ParseObject(JsonElement message)
     {
         var name = message.FindString("role") ?? message.FindString("type") ?? "user";
         var role = Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role
             ?? throw AgentProtocolException.Invalid($"Unknown message role '{name}': expected user, assistant, system or tool.");
         var content = message.FindMember("content");
-        var isText = content is { ValueKind: JsonValueKind.String };
+
+        // In OpenAI's format, a message that only calls tools has null content.
+        var isText = content is { ValueKind: JsonValueKind.String } || (content is null or { ValueKind: JsonValueKind.Null } && role == "assistant");
         if (!isText && (content is not { ValueKind: JsonValueKind.Array } || content.EnumerateItems().Any(block => block.ValueKind != JsonValueKind.Object)))
         {
             throw AgentProtocolException.Invalid("A message's 'content' must be a string or an array of content blocks.");
