@@ -39,8 +39,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 null,
                 new JsonRpcException(
                     JsonRpcException.ParseError,
-                    $"Invalid request body: expected UTF-8 JSON with at most {MaxDepth} levels of nesting and no duplicate property names. "
-                        + $"Send a JSON-RPC 2.0 request object."
+                    $"Invalid request body: expected UTF-8 JSON with at most {MaxDepth} levels of nesting, no duplicate property names "
+                        + "and no unpaired surrogates. Send a JSON-RPC 2.0 request object."
                 )
             );
         }

@@ -28,8 +28,13 @@ def request(method: str, params: Mapping[str, Any]) -> Tuple[str, bytes]:
 
 
 def encode(value: Any) -> bytes:
-    """Encode a value as JSON. Only unpaired surrogates are escaped, because escapes would triple the size of non-ASCII text."""
-    return json.dumps(value, allow_nan=False, ensure_ascii=False, default=_to_json).encode(errors="backslashreplace")
+    """Encode a value as JSON. Non-ASCII text is not escaped, because escapes would triple its size."""
+    text = json.dumps(value, allow_nan=False, ensure_ascii=False, default=_to_json)
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        # The peer rejects unpaired surrogates, so replace them with U+FFFD.
+        return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
 
 
 def result(response: Union[str, bytes]) -> Any:

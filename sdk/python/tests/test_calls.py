@@ -31,6 +31,11 @@ class Calls(WithAsyncClient):
             self.wait_for(call())
         return raised.exception
 
+    def test_unpaired_surrogate_is_sent_as_a_replacement_character(self) -> None:
+        self.peer.responses["memory.store"] = result({"id": "1"})
+        self.wait_for(self.client.memory.store(content="\ud83d\ude00 \\ud83d \ud83d"))
+        self.assertEqual("\U0001f600 \\ud83d \ufffd", self.peer.calls[0]["params"]["content"])
+
     def test_error_exposes_code_advice_request_id_and_data(self) -> None:
         self.peer.responses["tool.invoke"] = error(-32031, "It costs more now.", code="PRICE_CHANGED", price=0.5)
         failed = self.fails(lambda: self.client.tool.invoke(tool_id="p/t", session_id="ses_1"))

@@ -145,7 +145,7 @@ class Call {
     this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string'
     const named: Record<string, unknown> = { ...params }
     if (typeof retryPolicy === 'string') this.#key = String((named[retryPolicy] ??= randomUUID()))
-    this.body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named }))
+    this.body = Buffer.from(replaceUnpairedSurrogates(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named })))
   }
 
   resultOf({ error, result }: Message): unknown {
@@ -186,4 +186,9 @@ async function readBody(response: IncomingMessage): Promise<string> {
 /** Returns whether an error code comes from the peer rather than from this SDK. */
 export function isPeerErrorCode(code: string): boolean {
   return code in errorCodes
+}
+
+/** Replaces half of an emoji, which `slice` can leave and the peer rejects, with U+FFFD. `JSON.stringify` escapes a surrogate only if it is unpaired. */
+function replaceUnpairedSurrogates(json: string): string {
+  return json.includes('\\ud') ? json.replace(/\\(?:\\|ud[89a-f][0-9a-f]{2})/g, (escape) => (escape.length === 2 ? escape : '\ufffd')) : json
 }

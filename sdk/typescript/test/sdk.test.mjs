@@ -47,6 +47,12 @@ async function startFakePeer(handler) {
 const reply = (response, id, result) => response.end(JSON.stringify({ jsonrpc: '2.0', id, result }))
 const dropFirstResponse = (response, { id }, count) => (count === 1 ? response.destroy() : reply(response, id, { ok: true, trace: [] }))
 
+test('an unpaired surrogate is sent as a replacement character', async () => {
+  const peer = await startFakePeer((response, { id }) => reply(response, id, {}))
+  await new Hyperspace({ url: peer.url, token: 't' }).memory.store({ content: '😀 \\ud83d \\\ud83d \ude00' })
+  assert.equal(peer.calls[0].params.content, '😀 \\ud83d \\\ufffd \ufffd')
+})
+
 test('a paid call is retried with the same idempotency key after a lost response', async () => {
   const peer = await startFakePeer(dropFirstResponse)
   const hyperspace = new Hyperspace({ url: peer.url, token: 't' })
