@@ -92,6 +92,9 @@ public static class ErrorCodes
     /// <summary>An MCP server is still starting. Retry after a short delay.</summary>
     public const string BridgeStarting = "BRIDGE_STARTING";
 
+    /// <summary>A remote MCP server requires a login, or its stored login is no longer valid.</summary>
+    public const string LoginRequired = "LOGIN_REQUIRED";
+
     /// <summary>The journal write failed, and the operation was not performed.</summary>
     public const string JournalFailed = "JOURNAL_FAILED";
 

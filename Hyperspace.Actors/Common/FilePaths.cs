@@ -25,6 +25,20 @@ internal static class FilePaths
         && !relative.StartsWith(@"..\", StringComparison.Ordinal)
         && !Path.IsPathRooted(relative);
 
+    /// <summary>Returns whether a folder exists and this process may list it.</summary>
+    public static bool IsReadableFolder(string path)
+    {
+        try
+        {
+            _ = Directory.EnumerateFileSystemEntries(path).Any();
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
     private static string ResolveLinks(string path, int links, List<string>? steps)
     {
         if (links == MaxLinks || Path.GetDirectoryName(path) is not { } parent)

@@ -44,10 +44,15 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
     {
         (_catalog, _servers) = (catalog, servers);
         Receive<ToolCommands.RegisterMcpServer>(Register);
+        Receive<ToolCommands.StoreMcpLogin>(StoreLogin);
         Receive<Connected>(OnConnected);
         Receive<McpConnectorCommands.Retain>(Retain);
         Receive<McpConnectorCommands.Release>(release => Release(release.Key, immediately: false));
-        Receive<McpConnectorCommands.Remove>(removed => Remove(removed.Key));
+        Receive<McpConnectorCommands.Remove>(removed =>
+        {
+            _servers.RemoveLogin(removed.Key);
+            Remove(removed.Key);
+        });
         Receive<RemoveUnregistered>(unused => Release(unused.Key, immediately: true));
         Receive<Akka.Done>(_ => { });
         Receive<Status.Failure>(failed => _log.Warning(failed.Cause, "An MCP server did not shut down cleanly."));
@@ -90,7 +95,13 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 
     private void Register(ToolCommands.RegisterMcpServer command)
     {
-        var spec = new McpServerSpec(command.Url, command.Args, command.Env) { Headers = command.Headers, Sandbox = command.Sandbox };
+        var spec = new McpServerSpec(command.Url, command.Args, command.Env)
+        {
+            Headers = command.Headers,
+            Sandbox = command.Sandbox,
+            Name = command.Name,
+            WorkingDirectory = command.WorkingDirectory,
+        };
         if (spec.Validate() is { } refusal)
         {
             Sender.Tell(refusal);
@@ -100,18 +111,6 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         if (_servers.Sandbox.Validate(command.Sandbox) is { } problem)
         {
             Sender.Tell(new Refusal(ErrorCodes.InvalidParams, problem));
-            return;
-        }
-
-        if (command.IsStateless && spec.Command is null)
-        {
-            Sender.Tell(
-                new Refusal(
-                    ErrorCodes.InvalidParams,
-                    "The 'stateless' option applies only to stdio:// servers. "
-                        + "It lets each of this peer's processes run its own instance of the server. Omit the option for an HTTP server."
-                )
-            );
             return;
         }
 
@@ -176,6 +175,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
                 )
                 {
                     Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],
+                    WorkingDirectoryProblem = spec.WorkingDirectoryProblem,
                 }
             );
             return;
@@ -191,6 +191,18 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             },
             replyTo
         );
+    }
+
+    private void StoreLogin(ToolCommands.StoreMcpLogin command)
+    {
+        if (_servers.StoreLogin(command.Url, command.Login) is { } refusal)
+        {
+            Sender.Tell(refusal);
+            return;
+        }
+
+        var login = _servers.Logins!.Find(new Uri(command.Url));
+        Sender.Tell(new McpLoginStored([.. _catalog.State.Servers.Where(s => _servers.Find(s.Key)?.Login == login).Select(s => s.Value.Prefix)]));
     }
 
     private void Retain(McpConnectorCommands.Retain retain)

@@ -49,6 +49,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         Command<ToolCommands.CheckMcpServers>(_ => CheckServersAsync(_state.Servers.Select(s => (s.Key, s.Value.Prefix)).ToList()).PipeTo(Sender));
 
         Command<ToolCommands.RegisterMcpServer>(command => RequireFullProfile(() => _connector.Forward(command)));
+        Command<ToolCommands.StoreMcpLogin>(command => RequireFullProfile(() => _connector.Forward(command)));
         Command<AttachMcpServer>(Attach);
         Command<McpToolsListed>(SyncMcpTools);
 
@@ -171,6 +172,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         PersistAndReply(decision, names => new McpServerRegistered([.. names.Select(GetToolId)], [.. decision.Skipped.Select(s => s.Message)])
         {
             Withdrawn = withdrawn,
+            WorkingDirectoryProblem = command.Spec.WorkingDirectoryProblem,
         });
     }
 

@@ -28,6 +28,9 @@ internal sealed class ToolsActor : HandlerActor
 
             StartCall((id, _) => ToolCall.Create(services, invoke, id), invoke.Timeout);
         });
+        Receive<InvokeWithProgress>(observed =>
+            StartCall((id, _) => ToolCall.Create(services, observed.Invoke, id), observed.Invoke.Timeout, observed.OnProgress)
+        );
         Receive<ToolCommands.Stream>(stream => StartCall((id, replyTo) => ToolStreamCall.Create(services, stream, id, replyTo), stream.Timeout));
         Receive<ToolCommands.Abort>(Abort);
         Receive<Terminated>(_ => _inFlightCalls--);
@@ -48,7 +51,7 @@ internal sealed class ToolsActor : HandlerActor
         }
     }
 
-    private void StartCall(Func<string, IActorRef, (ToolCall? Call, Refusal? Refusal)> createCall, TimeSpan timeout)
+    private void StartCall(Func<string, IActorRef, (ToolCall? Call, Refusal? Refusal)> createCall, TimeSpan timeout, Action<ToolProgress>? onProgress = null)
     {
         if (_inFlightCalls >= ToolLimits.MaxCalls)
         {
@@ -66,6 +69,7 @@ internal sealed class ToolsActor : HandlerActor
             return;
         }
 
+        call.OnProgress = onProgress;
         Context.Watch(Context.ActorOf(ActorProps.Create(() => new ToolInvocationActor(call, replyTo, timeout))));
         _inFlightCalls++;
     }

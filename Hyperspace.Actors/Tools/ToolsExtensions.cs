@@ -26,6 +26,7 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Members;
@@ -157,7 +158,10 @@ public static class ToolsExtensions
         system.CloseAfterTermination(agents.Dispose);
         var log = Logging.GetLogger(system, typeof(ToolsActor));
         var beginWork = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
-        var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning), beginWork);
+        var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning), beginWork)
+        {
+            Logins = new McpLoginStore(peer.Options.DataDirectory, warning => log.Warning("{0}", warning)),
+        };
         var status = peer.Options.Database?.Status ?? new ProcessStatus();
         var processes = new StandbyProcesses(status);
         var standby = Listen(system, peer, processes, status);
@@ -173,7 +177,13 @@ public static class ToolsExtensions
             new CodeReviewTool(files, pages),
             new MemoryStorageTool(registry, peer.Time),
         ]);
-        var runners = new ToolRunners([builtin, http, new McpRunner(servers, processes), new A2aRunner(agents, peer.Time), new AgentRunner(registry)]);
+        var runners = new ToolRunners([
+            builtin,
+            http,
+            new McpRunner(servers, processes, peer.Directory),
+            new A2aRunner(agents, peer.Time),
+            new AgentRunner(registry),
+        ]);
         var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.GetLocalTools() };
         PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
@@ -227,7 +237,7 @@ public static class ToolsExtensions
         if (cluster is not null)
         {
             InvocationRouter.Serve(cluster, handler, readCopy: null, status, peer.Time);
-            GatewayRunner.Serve(cluster, catalog);
+            GatewayRunner.Serve(cluster, catalog, peer.Time);
         }
 
         peer.Rpc.Handle(RpcMethods.ToolInvoke, cluster is null ? handler.InvokeAsync : new InvocationRouter(cluster, calls, catalog, registry).InvokeAsync);

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Registry;
 
@@ -9,7 +10,10 @@ public static class ToolsStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => PriceQuotes.Shared })
+        new(
+            new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => PriceQuotes.Shared },
+            new DataFile(McpLoginStore.FileName, DataFileUses.Backup | DataFileUses.Failover)
+        )
         {
             JournalFormats = [("tools", () => ToolsJournal.Format)],
         };

@@ -79,6 +79,7 @@ internal sealed class PeerPair : IAsyncDisposable
             ["args"] = new JsonArray([.. ServerProcess.GetArguments(EchoServer.Name).Select(argument => JsonValue.Create(argument))]),
             ["env"] = new JsonObject(ServerProcess.Environment.Select(v => KeyValuePair.Create(v.Key, (JsonNode?)v.Value))),
             ["tools"] = new JsonArray(EchoServer.Name),
+            ["stateless"] = true,
         };
         var registered = await peer.Api.CallAsync("bridge.registerMCPServer", registration, cancellationToken);
         var tool = registered!["toolIds"]![0]!.GetValue<string>();

@@ -127,6 +127,9 @@ public sealed record ToolDiscover(
 /// The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the
 /// peer's open folders. The path is never sent to other peers.
 /// </param>
+/// <param name="ProgressId">
+/// A caller-chosen ID that requests the tool's progress as tool.progress notifications. Requires the WebSocket (/ws) or an NDJSON response.
+/// </param>
 [Method("tool.invoke")]
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
@@ -135,7 +138,8 @@ public sealed record ToolInvoke(
     decimal? MaxPrice = null,
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
     [Range(1, 600_000)] int TimeoutMs = 30_000,
-    [MaxLength(4096)] string? Folder = null
+    [MaxLength(4096)] string? Folder = null,
+    [MaxLength(256)] string? ProgressId = null
 ) : IRequest<ToolResult>;
 
 /// <summary>
@@ -195,8 +199,8 @@ public sealed record ToolStream(
 /// continues to start, and the next registration waits for it again.
 /// </param>
 /// <param name="Stateless">
-/// Whether the stdio server keeps no state between calls, in memory or in files. If true, several processes of this peer may each run an instance and share the
-/// calls.
+/// Whether the server keeps no state between calls, in memory or in files. If true, all buyers share one instance, and each process of this peer may run a
+/// stdio server. If false, each buyer gets a separate process or HTTP session.
 /// </param>
 /// <param name="AllowRead">The absolute paths of the files and folders that a stdio server may read in its sandbox. The data directory stays hidden.</param>
 /// <param name="AllowWrite">The absolute paths of the files and folders that a stdio server may read and write in its sandbox.</param>
@@ -205,6 +209,10 @@ public sealed record ToolStream(
 /// The peers that can find and call the tools: "public", "private" or a circle's name. If omitted, a new registration is public, and a
 /// replaced registration keeps its audience.
 /// </param>
+/// <param name="Name">
+/// The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args.
+/// </param>
+/// <param name="Cwd">The absolute path of a stdio server's working directory. Defaults to the peer's working directory.</param>
 [Method("bridge.registerMCPServer"), Repeatable]
 public sealed record BridgeRegisterMcpServer(
     [MaxLength(4096)] string Url,
@@ -220,8 +228,26 @@ public sealed record BridgeRegisterMcpServer(
     [MaxLength(64), MaxItemLength(4096)] IReadOnlyList<string>? AllowRead = null,
     [MaxLength(64), MaxItemLength(4096)] IReadOnlyList<string>? AllowWrite = null,
     bool NoSandbox = false,
-    [MaxLength(64)] string? Audience = null
+    [MaxLength(64)] string? Audience = null,
+    [MaxLength(128)] string? Name = null,
+    [MaxLength(4096)] string? Cwd = null
 ) : IRequest<BridgedTools>;
+
+/// <summary>
+/// Stores the OAuth login for a remote MCP server, and reconnects the registered servers that have this URL. The peer refreshes the tokens and never displays
+/// them. 'hyperspace tools login' obtains a login and calls this method.
+/// </summary>
+/// <param name="Url">The server's URL: https://, or http:// on this machine.</param>
+/// <param name="Login">
+/// An object with tokenType, accessToken and obtainedAt. A refresh also requires refreshToken, clientId and authorizationServer, and uses expiresIn,
+/// clientSecret and tokenEndpointAuthMethod if they are present.
+/// </param>
+[Method("bridge.storeMCPLogin"), Repeatable]
+public sealed record BridgeStoreMcpLogin([MaxLength(2048)] string Url, [JsonObject, MaxLength(64 * 1024)] JsonElement Login) : IRequest<StoredLogin>;
+
+/// <summary>The result of storing an OAuth login.</summary>
+/// <param name="Servers">The names of the registered servers that use the login.</param>
+public sealed record StoredLogin(IReadOnlyList<string> Servers);
 
 /// <summary>Identifies a tool that was registered, changed or unregistered.</summary>
 /// <param name="ToolId">The tool ID, in the form PEER/NAME.</param>
@@ -245,6 +271,7 @@ public sealed record ToolName(string ToolId);
 /// </param>
 /// <param name="ProviderName">The provider's display name, or null unless the provider is this peer or a circle member.</param>
 /// <param name="Audience">The peers that can find and call the tool: "public", "private" or a circle's name.</param>
+/// <param name="Annotations">The annotations that the tool's MCP server declares. Absent if there are none.</param>
 public sealed record Tool(
     string Id,
     string Name,
@@ -260,8 +287,17 @@ public sealed record Tool(
     string Tier,
     string Trust,
     string? ProviderName,
-    string Audience
+    string Audience,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DeclaredAnnotations? Annotations = null
 );
+
+/// <summary>The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none.</summary>
+/// <param name="Title">The tool's display name.</param>
+/// <param name="ReadOnlyHint">Whether the tool changes nothing.</param>
+/// <param name="DestructiveHint">Whether the tool may delete or overwrite data.</param>
+/// <param name="IdempotentHint">Whether repeating a call has no further effect.</param>
+/// <param name="OpenWorldHint">Whether the tool interacts with external systems, such as the web.</param>
+public sealed record DeclaredAnnotations(string? Title, bool? ReadOnlyHint, bool? DestructiveHint, bool? IdempotentHint, bool? OpenWorldHint);
 
 /// <summary>The result of tool.discover when its explain parameter is true.</summary>
 /// <param name="Tools">The matching tools, best first.</param>
@@ -335,7 +371,7 @@ public sealed record Receipt(string ChannelId, string RequestId, decimal Accepte
 /// </param>
 /// <param name="Available">The names of the server's tools. Present only if the request listed no tools.</param>
 /// <param name="Note">Instructions for offering the available tools. Present only if the request listed no tools.</param>
-/// <param name="Warning">A warning that the server runs without a sandbox because none is available. Absent otherwise.</param>
+/// <param name="Warning">A warning that no sandbox is available, or that the peer cannot read cwd. Absent otherwise.</param>
 public sealed record BridgedTools(
     IReadOnlyList<string> ToolIds,
     IReadOnlyList<string> Skipped,
@@ -352,3 +388,11 @@ public sealed record BridgedTools(
 /// <param name="Cost">The total cost of the tokens received so far.</param>
 [Notification("tool.tokens")]
 public sealed record ToolTokens(string? StreamId, IReadOnlyList<string> Texts, long Total, decimal Cost);
+
+/// <summary>A running tool's report of its progress.</summary>
+/// <param name="ProgressId">The progressId that was passed to tool.invoke.</param>
+/// <param name="Progress">The amount of work done, in a unit that the tool chooses.</param>
+/// <param name="Total">The total amount of work, or null if it is unknown.</param>
+/// <param name="Message">A description of the current step, or null if there is none.</param>
+[Notification("tool.progress")]
+public sealed record InvocationProgress(string ProgressId, double Progress, double? Total, string? Message);

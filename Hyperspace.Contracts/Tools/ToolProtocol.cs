@@ -23,6 +23,9 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     /// <summary>The A2A agent card, or null if the tool is not an agent.</summary>
     public AnnouncedCard? Card { get; init; }
 
+    /// <summary>The annotations of an MCP tool, or null if the tool has none.</summary>
+    public ToolHints? Hints { get; init; }
+
     /// <summary>The peers that can discover and call the tool. The default is public.</summary>
     public Audience Audience { get; init; } = Audience.Public;
 
@@ -78,6 +81,9 @@ public sealed record McpServerStatus(string Name, string? Problem = null, bool N
 {
     /// <summary>The reason why a stdio server runs without a sandbox, or null if it has a sandbox or the user disabled the sandbox.</summary>
     public string? MissingSandboxReason { get; init; }
+
+    /// <summary>The command that renews the server's OAuth login, or null if the server has no login.</summary>
+    public string? LoginCommand { get; init; }
 }
 
 /// <summary>Commands for the tool registry.</summary>
@@ -135,7 +141,16 @@ public static class ToolCommands
         /// <summary>The sandbox settings of a stdio server.</summary>
         public SandboxSettings Sandbox { get; init; } = SandboxSettings.Default;
 
-        /// <summary>Whether the server keeps no state between calls. If true, several processes of this peer may each run an instance.</summary>
+        /// <summary>The name that identifies the server and prefixes its tools, or null to identify the server by its address and arguments.</summary>
+        public string? Name { get; init; }
+
+        /// <summary>The absolute path of a stdio server's working directory, or null to use this peer's.</summary>
+        public string? WorkingDirectory { get; init; }
+
+        /// <summary>
+        /// Whether the server keeps no state between calls. If true, all buyers share an instance, and each process of this peer may run one. Otherwise, each
+        /// buyer gets a separate process or HTTP session.
+        /// </summary>
         public bool IsStateless { get; init; }
 
         /// <inheritdoc cref="Register.IsPriceOmitted"/>
@@ -147,6 +162,14 @@ public static class ToolCommands
         /// <summary>The audience, or null to keep the audience of the replaced registration. A new registration is public by default.</summary>
         public Audience? Audience { get; init; }
     }
+
+    /// <summary>
+    /// Stores the OAuth login for a remote MCP server, and reconnects the registered servers that have this URL. Replies with <see cref="McpLoginStored"/> or a
+    /// <see cref="Refusal"/>.
+    /// </summary>
+    /// <param name="Url">The server's URL.</param>
+    /// <param name="Login">The tokens and the client registration, as a JSON object. They are secrets.</param>
+    public sealed record StoreMcpLogin(string Url, string Login);
 
     /// <summary>
     /// Registers and persists an A2A agent as a tool of this peer. The agent card is published to other peers unmodified. Replies with
@@ -330,7 +353,14 @@ public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnl
 
     /// <summary>The names of all tools that the server provides. Set only if the registration did not select any tools, and null otherwise.</summary>
     public IReadOnlyList<string>? Available { get; init; }
+
+    /// <summary>The reason why the server runs in the peer's working directory instead of the requested one, or null.</summary>
+    public string? WorkingDirectoryProblem { get; init; }
 }
+
+/// <summary>Confirms that an OAuth login was stored.</summary>
+/// <param name="Servers">The names of the registered servers that use the login.</param>
+public sealed record McpLoginStored(IReadOnlyList<string> Servers);
 
 /// <summary>The tools that this peer offers.</summary>
 public sealed record ToolList(IReadOnlyList<DiscoveredTool> Tools);

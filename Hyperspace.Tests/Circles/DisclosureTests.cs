@@ -55,6 +55,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         "bridge.agentCard",
         "bridge.registerMCPServer",
         "bridge.settleMPP",
+        "bridge.storeMCPLogin",
         "circle.join",
         "circle.promote",
         "circle.remove",

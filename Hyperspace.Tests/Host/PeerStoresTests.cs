@@ -43,14 +43,14 @@ public class PeerStoresTests
     [InlineData(
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json config.json challenge-key akka.pfx akka-clients.json database "
-            + "network-mode network-peers ipfs-servers "
+            + "mcp-logins.json network-mode network-peers ipfs-servers "
             + "webhooks.json peers imported-runs threads circles.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
     )]
     [InlineData(
         DataFileUses.Export,
         "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx akka-clients.json chains.json network-mode api-token database"
     )]
-    [InlineData(DataFileUses.Failover, "webhooks.json peers network-peers ipfs-servers akka-clients.json threads")]
+    [InlineData(DataFileUses.Failover, "mcp-logins.json webhooks.json peers network-peers ipfs-servers akka-clients.json threads")]
     [InlineData(DataFileUses.RequiredKey, "identity.key wallet.key")]
     public void Operation_includes_exactly_the_expected_files(DataFileUses use, string names) =>
         Assert.Equal(names.Split(' ').Order(StringComparer.Ordinal), PeerStores.All.GetFiles(use).Select(file => file.Name).Order(StringComparer.Ordinal));

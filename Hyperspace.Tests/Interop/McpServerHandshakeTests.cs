@@ -101,7 +101,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         var (_, refusal) = await bridge.Servers.ListAsync(spec.Key, HangGuard.Timeout, default);
         Assert.Equal(ErrorCodes.BridgeFailed, refusal?.Code);
         Assert.Contains("no such key: [secret]", refusal!.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain("no such key", (await bridge.Servers.ConnectAsync(spec.Key, default)).Refusal!.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("no such key", (await bridge.PrepareAsync(spec))!.Message, StringComparison.Ordinal);
     }
 
     [ThoroughFact]
@@ -112,10 +112,10 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         var spec = partner.Node("modern-server.mjs", "stdio", "serve", "3000");
         bridge.Servers.Add(spec);
         var registration = bridge.Servers.ListAsync(spec.Key, TimeSpan.FromSeconds(20), default);
-        var call = bridge.Servers.ConnectAsync(spec.Key, default);
+        var call = bridge.PrepareAsync(spec);
         Assert.False(registration.IsCompleted || call.IsCompleted);
         time.Advance(TimeSpan.FromSeconds(11));
-        var starting = (await call).Refusal;
+        var starting = await call;
         Assert.Equal(ErrorCodes.BridgeStarting, starting?.Code);
         time.Advance(TimeSpan.FromSeconds(10));
         starting = (await registration).Refusal;

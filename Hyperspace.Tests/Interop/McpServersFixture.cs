@@ -3,11 +3,14 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -63,6 +66,10 @@ public sealed class McpServersFixture : IAsyncLifetime
     /// <summary>Starts odd-server.mjs over HTTP.</summary>
     internal Task<HttpServer> StartOddAsync(params (string Name, string Value)[] settings) =>
         HttpServer.StartAsync(Node("odd-server.mjs") with { Env = settings.ToDictionary(s => s.Name, s => s.Value) }, FreePort(), "mcp");
+
+    /// <summary>Starts account-server.mjs over HTTP, or returns null if node is missing.</summary>
+    internal async Task<HttpServer?> StartAccountAsync() =>
+        _missing is null ? await HttpServer.StartAsync(Node("account-server.mjs"), FreePort(), "mcp") : null;
 
     private static int FreePort()
     {
@@ -124,9 +131,9 @@ internal sealed class McpBridge : IAsyncDisposable
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("hyperspace-bridge-");
     private readonly McpRunner _runner;
 
-    public McpBridge(TimeProvider? time = null, StandbyProcesses? processes = null)
+    public McpBridge(TimeProvider? time = null, StandbyProcesses? processes = null, McpLoginStore? logins = null)
     {
-        Servers = new McpServerPool(time ?? TimeProvider.System, new McpSandbox(_data.FullName));
+        Servers = new McpServerPool(time ?? TimeProvider.System, new McpSandbox(_data.FullName)) { Logins = logins };
         _runner = new McpRunner(Servers, processes ?? new StandbyProcesses(new ProcessStatus()));
     }
 
@@ -166,7 +173,23 @@ internal sealed class McpBridge : IAsyncDisposable
         return _runner.RunAsync(tool.Definition, tool.Provider.Configuration, JsonSerializer.Serialize(parameters ?? new { }), cancellationToken);
     }
 
-    public async Task<int?> ProcessOf(McpServerSpec spec) => (await Servers.ConnectAsync(spec.Key, CancellationToken.None)).Connection?.ProcessId;
+    /// <summary>Returns the refusal that a call to an unavailable server gets.</summary>
+    public ValueTask<Refusal?> PrepareAsync(McpServerSpec spec) =>
+        _runner.PrepareAsync(new ToolDefinition("t", "", [], "{}", Amount.MicroUsdc(0)), new McpToolConfiguration(spec.Key, "t", "").ToString(), default);
+
+    /// <summary>Calls a tool for a stranger, or for the owner if the buyer is null, after the check that precedes a payment.</summary>
+    public async Task<ToolRunResult> SellAsync(string name, string? buyer)
+    {
+        using var deadline = new CancellationTokenSource(HangGuard.Timeout);
+        var (definition, configuration) = (State.Tools[name].Definition, State.Tools[name].Provider.Configuration);
+        var call = buyer is null ? null : new PricedCall(new CallKey(buyer, "request"), ToolPrice.From(definition));
+        return await _runner.PrepareAsync(definition, configuration, buyer, deadline.Token) is { } refusal
+            ? ToolRunResult.Failure(refusal.Code, $"Unpaid: {refusal.Message}")
+            : await _runner.RunAsync(definition, configuration, "{}", call, deadline.Token);
+    }
+
+    public async Task<int?> ProcessOf(McpServerSpec spec) =>
+        (await Servers.Find(spec.Key)!.ConnectAsync(HangGuard.Timeout, ignoreBackoff: false, CancellationToken.None)).Connection?.ProcessId;
 
     public async ValueTask DisposeAsync()
     {

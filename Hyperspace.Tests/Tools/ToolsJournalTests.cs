@@ -52,6 +52,17 @@ public class ToolsJournalTests
         Assert.False(spec.IsSame(spec with { Sandbox = SandboxSettings.Disabled }));
     }
 
+    [Fact]
+    public void Server_name_working_directory_and_annotations_survive_a_restart()
+    {
+        var server = Server with { Spec = Server.Spec with { Name = "notes", WorkingDirectory = "/project" } };
+        var hints = new ToolHints("Title", true, false, null, true);
+        var state = ToolRegistryState.Empty.Apply(server).Apply(new ToolAdded(Tool.Tool with { Definition = Tool.Tool.Definition with { Hints = hints } }));
+        var back = (ToolRegistryState)ToolsJournal.Format.FromBytes("tool-registry:1", ToolsJournal.Format.ToBytes(state));
+        Assert.True(server.Spec.IsSame(back.Servers[server.Spec.Key].Spec));
+        Assert.Equal(hints, back.Tools["tell"].Definition.Hints);
+    }
+
     [Theory]
     [MemberData(nameof(Manifests))]
     public void Each_record_round_trips_through_its_frozen_bytes(string manifest)

@@ -71,6 +71,27 @@ internal static class ToolLimits
     /// </summary>
     public static readonly TimeSpan UnregisteredMcpServerLifetime = TimeSpan.FromMinutes(5);
 
+    /// <summary>The maximum number of MCP server instances (processes or HTTP sessions) that run for circle members and trusted peers.</summary>
+    public const int MaxTrustedMcpInstances = 64;
+
+    /// <summary>The maximum number of MCP server instances that run for strangers. They never count against the limit for trusted buyers.</summary>
+    public const int MaxStrangerMcpInstances = 16;
+
+    /// <summary>The maximum number of MCP server instances that run for one stranger.</summary>
+    public const int MaxMcpInstancesPerStranger = 4;
+
+    /// <summary>The idle timeout of a buyer's MCP server instance.</summary>
+    public static readonly TimeSpan McpInstanceIdleTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>The maximum number of stored OAuth logins for remote MCP servers.</summary>
+    public const int MaxMcpLogins = 256;
+
+    /// <summary>The minimum time between two progress reports of a call. A newer report replaces one that is still waiting.</summary>
+    public static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The maximum length of a progress report's message, in characters.</summary>
+    public const int MaxProgressMessageLength = 200;
+
     /// <summary>The maximum number of this peer's follower processes that can run tools for the leader process.</summary>
     public const int StandbyProcesses = 32;
 

@@ -21,6 +21,7 @@ internal static class ToolDescriptors
             PriceMicro = definition.Price.MicroUnits,
             Currency = definition.Price.Currency.Code,
             PerTokens = (uint)definition.PerTokens,
+            Hints = definition.Hints?.ToWire(),
             AgentCard = definition.Card is not { } card
                 ? null
                 : new AgentCardDescriptor { Sha256 = ByteString.CopyFrom(Convert.FromHexString(card.Sha256)), Json = card.Json ?? "" },
@@ -72,6 +73,7 @@ internal static class ToolDescriptors
             )
             {
                 Card = wire.AgentCard is { Sha256.Length: SHA256.HashSizeInBytes } card ? ToCard(card) : null,
+                Hints = wire.Hints?.ToHints(),
             }
             : null;
     }

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
@@ -35,6 +37,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     private const int MaxRequestIdLength = 128;
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
     private readonly InFlightCalls _inFlight = new();
+    private readonly ConcurrentDictionary<CallKey, Action<ToolProgress>> _progressListeners = new();
 
     /// <summary>Parses an RPC request and validates its size and request id.</summary>
     /// <exception cref="RpcException">The payload is too large, is malformed, or has an invalid request id.</exception>
@@ -119,8 +122,36 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public ValueTask<Refusal?> AdmitFreeCallAsync(string caller) => quotas.AdmitFreeCallAsync(caller);
 
     /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
-    public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, CancellationToken cancellationToken) =>
-        catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, cancellationToken);
+    public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, string? caller, CancellationToken cancellationToken) =>
+        catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken);
+
+    /// <summary>Adds the tool's progress to the response frames of a call. A retry that joins the run receives the later reports.</summary>
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> WithProgress(
+        CallKey key,
+        Func<CancellationToken, IAsyncEnumerable<ReadOnlyMemory<byte>>> respond,
+        CancellationToken cancellationToken
+    )
+    {
+        return ProgressReports.InterleaveAsync(ListenAsync, ToFrame, peer.Time, cancellationToken);
+
+        static ReadOnlyMemory<byte> ToFrame(ToolProgress progress) => new ToolInvocationFrame { Progress = ProgressReports.ToWire(progress) }.ToByteArray();
+
+        async IAsyncEnumerable<ReadOnlyMemory<byte>> ListenAsync(Action<ToolProgress> report, [EnumeratorCancellation] CancellationToken stop)
+        {
+            _progressListeners[key] = report;
+            try
+            {
+                await foreach (var frame in respond(stop).ConfigureAwait(false))
+                {
+                    yield return frame;
+                }
+            }
+            finally
+            {
+                _progressListeners.TryRemove(KeyValuePair.Create(key, report));
+            }
+        }
+    }
 
     /// <summary>
     /// Returns the serialized, signed receipt that the calling peer needs in order to rate a tool call. The result is empty if nothing was paid.
@@ -170,7 +201,10 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     {
         var (started, runner) = (Stopwatch.GetTimestamp(), catalog.Runners.GetRunner(tool.Provider));
         var effectiveParameters = runner.WithCaller(parameters.Length == 0 ? "{}" : parameters, caller);
-        var call = new PricedCall(key, ToolPrice.From(tool.Definition));
+        var call = new PricedCall(key, ToolPrice.From(tool.Definition))
+        {
+            OnProgress = _progressListeners.ContainsKey(key) ? progress => _progressListeners.GetValueOrDefault(key)?.Invoke(progress) : null,
+        };
 
         // The entry point has already decided whether to trace this call.
         var activity = Activity.Current is null ? null : PeerTelemetry.StartTool(tool.Definition.Name);

@@ -46,7 +46,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             var (runner, free) = (Services.Catalog.Runners.GetRunner(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
             var configuration = GetConfiguration(tool);
             var parameters = runner.WithCaller(Command.Params.Length == 0 ? "{}" : Command.Params, Services.Catalog.Self);
-            var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free));
+            var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free)) { OnProgress = OnProgress };
             var run = await runner.RunAsync(tool.Definition, configuration, parameters, call, deadline).ConfigureAwait(false);
             return await CommitAsync(run, free, receipt: null).ConfigureAwait(false);
         }

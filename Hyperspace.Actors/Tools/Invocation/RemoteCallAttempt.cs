@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -90,7 +91,8 @@ internal sealed record RemoteCallAttempt(
         Currency currency,
         TimeSpan timeout,
         Action onPaymentAccepted,
-        CancellationToken deadline
+        CancellationToken deadline,
+        Action<ToolProgress>? onProgress = null
     )
     {
         var attempt = new RemoteCallAttempt(null, null, null, null, null);
@@ -99,6 +101,11 @@ internal sealed record RemoteCallAttempt(
             await foreach (var bytes in rpc.CallAsync(provider, RpcMethods.ToolInvoke, request.ToByteArray(), timeout, deadline).ConfigureAwait(false))
             {
                 var frame = ToolInvocationFrame.Parser.ParseFrom(bytes.Span);
+                if (frame.Progress is { } report && ProgressReports.FromWire(report) is { } progress)
+                {
+                    onProgress?.Invoke(progress);
+                }
+
                 if (frame.PaymentAccepted is { } receipt && request.Voucher is { } sent && !MatchesVoucher(receipt, request.RequestId, sent))
                 {
                     return attempt with

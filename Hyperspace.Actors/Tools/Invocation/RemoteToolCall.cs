@@ -335,7 +335,8 @@ internal sealed partial class RemoteToolCall(InvocationServices services, ToolCo
             RemainingTime,
             // Report immediately, so that the channel's next voucher does not wait for this tool to finish.
             () => _paymentReport ??= retry ? null : ReportPaymentAsync(GetChannelKey(price.Currency), PaymentOutcome.Accepted),
-            deadline
+            deadline,
+            OnProgress
         );
 
     private ToolInvocation CreateRequest(Voucher? voucher, Amount price, OpenChannel? opening, bool cancel) =>
@@ -350,6 +351,7 @@ internal sealed partial class RemoteToolCall(InvocationServices services, ToolCo
             ToEnd = Command.IdempotencyKey is not null,
             Cancel = cancel,
             CompleteOnly = Command.RequiresCompleteResult,
+            WantsProgress = OnProgress is not null && !cancel,
         };
 
     private void ReportOutcome(RemoteCallAttempt attempt, Amount? paid)

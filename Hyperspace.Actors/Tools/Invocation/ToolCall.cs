@@ -31,6 +31,9 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     private IDisposable? _channelPin;
     private string? _reservationId;
 
+    /// <summary>Receives the tool's progress reports, or null if the caller wants none.</summary>
+    public Action<ToolProgress>? OnProgress { get; set; }
+
     protected InvocationServices Services => services;
 
     protected ToolCommands.Invoke Command => command;

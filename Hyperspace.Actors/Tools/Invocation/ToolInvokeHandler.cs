@@ -69,9 +69,22 @@ internal sealed partial class ToolInvokeHandler(
         : null;
 
     /// <summary>Serves <c>tool.invoke</c>.</summary>
-    public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, CancellationToken cancellationToken)
     {
         var request = InboundToolCalls.Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId);
+
+        // A limited relay's bytes are needed for the result.
+        return request.WantsProgress && call.LimitedPath is null
+            ? calls.WithProgress(new CallKey(call.Caller.ToString(), request.RequestId), stop => ServeAsync(call, request, stop), cancellationToken)
+            : ServeAsync(call, request, cancellationToken);
+    }
+
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(
+        RpcCall call,
+        ToolInvocation request,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
         using var callScope = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
         var caller = call.Caller.ToString();
         if (CheckAdmission(callScope, responseBudget, caller) is { } busy)
@@ -108,7 +121,7 @@ internal sealed partial class ToolInvokeHandler(
 
         // A retry joins the run in flight, regardless of the current load or price.
         var isNew = result is null && !paidRuns.IsRunning(key) && !freeRuns.IsRunning(key);
-        if (isNew && await ValidateAsync(tool, request, cancellationToken).ConfigureAwait(false) is { } validationError)
+        if (isNew && await ValidateAsync(tool, request, caller, cancellationToken).ConfigureAwait(false) is { } validationError)
         {
             result = await FindPaidOutcomeAsync().ConfigureAwait(false);
             if (result is null)
@@ -274,9 +287,9 @@ internal sealed partial class ToolInvokeHandler(
     /// Checks that the caller agreed to the tool's price, that the tool is ready, and that the limit on concurrent paid runs is not reached. Returns a refusal,
     /// or null if the call can be paid and run.
     /// </summary>
-    private async ValueTask<Refusal?> ValidateAsync(RegisteredTool tool, ToolInvocation request, CancellationToken cancellationToken) =>
+    private async ValueTask<Refusal?> ValidateAsync(RegisteredTool tool, ToolInvocation request, string caller, CancellationToken cancellationToken) =>
         InboundToolCalls.ValidateAgreedPrice(tool.Definition, request.Agreed)
-        ?? (request.Cancel ? null : await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false))
+        ?? (request.Cancel ? null : await calls.PrepareAsync(tool, caller, cancellationToken).ConfigureAwait(false))
         ?? (
             !tool.Definition.Price.IsZero && paidRuns.IsFull
                 ? new Refusal(ErrorCodes.RateLimited, "This peer has reached its limit of concurrent paid calls. Try again later.")

@@ -104,7 +104,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
             yield break;
         }
 
-        if (await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false) is { } unready)
+        if (await calls.PrepareAsync(tool, caller: null, cancellationToken).ConfigureAwait(false) is { } unready)
         {
             yield return Refused(unready);
             yield break;

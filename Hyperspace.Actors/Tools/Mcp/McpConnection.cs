@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
@@ -36,6 +37,7 @@ internal sealed class McpConnection : IAsyncDisposable
     private readonly SemaphoreSlim _listLock = new(1, 1);
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly CancellationTokenSource _closing = new();
+    private readonly McpProgressListeners _progress = new();
     private McpClient _client = null!;
     private Task _watchTask = Task.CompletedTask;
     private IReadOnlyDictionary<string, McpTool>? _tools;
@@ -59,6 +61,9 @@ internal sealed class McpConnection : IAsyncDisposable
 
     /// <summary>The process id of a stdio server, or null for an HTTP server.</summary>
     public int? ProcessId => _process?.Id;
+
+    /// <summary>Whether the server can keep state for this connection. False for an HTTP server that assigns no session.</summary>
+    public bool HasSession { get; set; }
 
     /// <summary>Whether the connection is usable. False after the server's process exits or the client disconnects.</summary>
     public bool IsAlive => _process is not { HasExited: true } && !_client.Completion.IsCompleted;
@@ -94,13 +99,21 @@ internal sealed class McpConnection : IAsyncDisposable
                         // Only the caller's token limits the handshake. The negotiated version must not depend on how fast the server starts.
                         InitializationTimeout = McpServerSpec.StartupTimeout,
                         DiscoverProbeTimeout = Timeout.InfiniteTimeSpan,
-                        Handlers = new() { NotificationHandlers = [new(NotificationMethods.ToolListChangedNotification, connection.OnListChanged)] },
+                        Handlers = new()
+                        {
+                            NotificationHandlers =
+                            [
+                                new(NotificationMethods.ToolListChangedNotification, connection.OnListChanged),
+                                new(NotificationMethods.ProgressNotification, connection._progress.OnNotification),
+                            ],
+                        },
                     },
                     loggerFactory: null,
                     cancellationToken
                 )
                 .ConfigureAwait(false);
             connection.ServerName = connection.GetServerName();
+            connection.HasSession = process is not null || connection._client.SessionId is not null;
             await connection.ListAsync(cancellationToken).ConfigureAwait(false);
             connection._watchTask = connection.WatchToolListAsync();
             return connection;
@@ -154,8 +167,24 @@ internal sealed class McpConnection : IAsyncDisposable
     }
 
     /// <summary>Calls a tool by its name on the server. Cancellation is propagated to the server.</summary>
-    public Task<JsonElement> CallAsync(string tool, string arguments, CancellationToken cancellationToken) =>
-        RequestAsync(RequestMethods.ToolsCall, CreateCallParameters(tool, arguments), cancellationToken);
+    public async Task<JsonElement> CallAsync(string tool, string arguments, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
+    {
+        var call = CreateCallParameters(tool, arguments);
+        var token = onProgress is null ? null : _progress.Add(onProgress);
+        if (token is not null)
+        {
+            (call["_meta"] ??= new JsonObject())["progressToken"] = token;
+        }
+
+        try
+        {
+            return await RequestAsync(RequestMethods.ToolsCall, call, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _progress.Remove(token ?? "");
+        }
+    }
 
     private static JsonObject CreateCallParameters(string tool, string arguments)
     {

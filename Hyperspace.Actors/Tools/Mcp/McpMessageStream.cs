@@ -92,6 +92,8 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     private static McpFraming GetFraming(HttpResponseMessage response) =>
         (response.IsSuccessStatusCode, response.Content.Headers.ContentType?.MediaType) switch
         {
+            // An OAuth token response can have an "id", and would be mistaken for an invalid JSON-RPC response.
+            _ when response.RequestMessage?.Content is FormUrlEncodedContent => McpFraming.None,
             (true, "text/event-stream") => McpFraming.Events,
             (true, "application/json") => McpFraming.SingleMessage,
             _ => McpFraming.None,

@@ -86,8 +86,14 @@ internal sealed class McpProcess : IAsyncDisposable
     /// <exception cref="IOException">The process could not be started.</exception>
     public static McpProcess Start(McpServerSpec spec, McpSandbox sandbox)
     {
-        var start = new ProcessStartInfo(spec.Command!)
+        // A command without relative paths also runs where the directory is missing, such as on another machine of the cluster.
+        var directory =
+            spec.WorkingDirectoryProblem is not { } problem ? spec.WorkingDirectory ?? ""
+            : spec.NeedsWorkingDirectory ? throw new IOException($"{problem} Import the server from a folder that the peer can read.")
+            : "";
+        var start = new ProcessStartInfo(spec.HasRelativeCommand ? Path.Combine(directory, spec.Command!) : spec.Command!)
         {
+            WorkingDirectory = directory,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
@@ -117,8 +123,8 @@ internal sealed class McpProcess : IAsyncDisposable
         {
             if (isSandboxed)
             {
-                start.FileName = ProgramFiles.FindExecutable(spec.Command) ?? throw new Win32Exception("No executable file with this name was found.");
-                sandbox.Wrap(start, spec.Key, spec.Sandbox);
+                start.FileName = ProgramFiles.FindExecutable(start.FileName) ?? throw new Win32Exception("No executable file with this name was found.");
+                sandbox.Wrap(start, spec.Key, spec.Sandbox, spec.Buyer);
             }
 
             foreach (var (name, value) in spec.Env)

@@ -3,12 +3,14 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using ModelContextProtocol;
@@ -24,7 +26,7 @@ internal sealed record McpToolConfiguration(string Server, string Tool, string P
     // Each call parses its tool's configuration twice. An entry is collected together with its tool.
     private static readonly ConditionalWeakTable<string, McpToolConfiguration> ParseCache = [];
 
-    /// <summary>Whether the MCP server keeps no state between calls. If so, this peer's follower processes can run their own instances of the server.</summary>
+    /// <inheritdoc cref="ToolCommands.RegisterMcpServer.IsStateless"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsStateless { get; init; }
 
@@ -39,12 +41,16 @@ internal sealed record McpToolConfiguration(string Server, string Tool, string P
 /// </summary>
 /// <param name="servers">The MCP servers that run in this process.</param>
 /// <param name="processes">Selects the process that runs each call.</param>
-internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processes) : IToolRunner
+/// <param name="directory">Classifies callers as the owner, trusted peers and strangers.</param>
+internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processes, IPeerDirectory? directory = null) : IToolRunner
 {
     public const string TypeName = "mcp";
 
     // The prefix that the client library adds to every server error message.
     private const string RemoteErrorPrefix = "Request failed (remote): ";
+
+    /// <summary>The maximum time that a call waits for the owner's instance of a server to start.</summary>
+    private static readonly TimeSpan StartupWaitTimeout = TimeSpan.FromSeconds(10);
 
     public string Type => TypeName;
 
@@ -53,25 +59,55 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
             ? null
             : new Refusal(ErrorCodes.InvalidParams, "MCP tools cannot be registered directly. Use bridge.registerMCPServer.");
 
-    public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        (await ResolveAsync(definition, McpToolConfiguration.Parse(configuration), cancellationToken).ConfigureAwait(false)).Refusal;
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+        PrepareAsync(definition, configuration, caller: null, cancellationToken);
 
-    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    // A buyer's instance starts only in RunAsync, so that a caller who does not pay cannot start a process.
+    public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken)
     {
-        var config = McpToolConfiguration.Parse(configuration);
-        var mask = servers.FindSpec(config.Server)?.CreateMask();
-        var run = await CallAsync(definition, config, parameters, cancellationToken).ConfigureAwait(false);
-        return mask is null ? run : run.Mask(mask);
+        var (config, buyer) = (McpToolConfiguration.Parse(configuration), GetBuyer(caller));
+        var (connection, refusal) = await ResolveAsync(servers.Find(config.Server), definition, config, buyer, cancellationToken).ConfigureAwait(false);
+        return buyer is not null && !config.IsStateless && connection is { HasSession: true } ? servers.Buyers.CheckCapacity(config.Server, buyer) : refusal;
     }
 
-    private async Task<ToolRunResult> CallAsync(ToolDefinition definition, McpToolConfiguration config, string parameters, CancellationToken cancellationToken)
+    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
+        RunAsync(definition, configuration, parameters, call: null, cancellationToken);
+
+    public async Task<ToolRunResult> RunAsync(
+        ToolDefinition definition,
+        string configuration,
+        string parameters,
+        PricedCall? call,
+        CancellationToken cancellationToken
+    )
     {
-        using var place = processes.Take(config.IsStateless ? config.Server : null);
+        var config = McpToolConfiguration.Parse(configuration);
+        if (servers.Find(config.Server) is not { } server)
+        {
+            return ToFailure(McpServerPool.NotRegistered);
+        }
+
+        var onProgress = call?.OnProgress is { } report
+            ? progress => report(progress with { Message = progress.Message is { } text ? server.CreateMask().Apply(text) : null })
+            : (Action<ToolProgress>?)null;
+        var request = new Request(definition, config, parameters, GetBuyer(call?.Key.Caller), onProgress);
+        return (await RouteAsync(server, request, cancellationToken).ConfigureAwait(false)).Mask(server.CreateMask());
+    }
+
+    // Without a directory, every caller is a stranger.
+    private McpBuyer? GetBuyer(string? caller) =>
+        caller is null || directory?.GetRelation(caller) == PeerRelation.Self ? null : new McpBuyer(caller, directory?.IsTrusted(caller) == true);
+
+    // Selects the instance that runs a call: a follower's, the owner's or the buyer's own.
+    private async Task<ToolRunResult> RouteAsync(McpServer server, Request request, CancellationToken cancellationToken)
+    {
+        var config = request.Config;
+        using var place = processes.Take(config.IsStateless && server.Spec.Command is not null ? config.Server : null);
         if (place.Process is { } other)
         {
             if (
-                servers.FindSpec(config.Server) is { } spec
-                && await other.RunAsync(config.Server, CreateStandbyCall(spec, config, parameters), cancellationToken).ConfigureAwait(false) is { } run
+                await other.RunAsync(config.Server, CreateStandbyCall(server.Spec, config, request.Parameters), cancellationToken).ConfigureAwait(false) is
+                { } run
             )
             {
                 return run;
@@ -80,32 +116,68 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
             place.ComeBack();
         }
 
+        if (config.IsStateless || request.Buyer is null)
+        {
+            return await CallAsync(server, request, cancellationToken).ConfigureAwait(false);
+        }
+
+        // An HTTP server that assigns no session cannot tell connections apart, so a separate one would isolate nothing.
+        if (server.Spec.Command is null)
+        {
+            var (shared, unavailable) = await ResolveAsync(server, request.Definition, config, request.Buyer, cancellationToken).ConfigureAwait(false);
+            if (shared is not { HasSession: true })
+            {
+                return shared is null ? ToFailure(unavailable!) : await CallAsync(server, request, cancellationToken).ConfigureAwait(false);
+            }
+        }
+
+        var (lease, refusal) = servers.Buyers.Acquire(config.Server, request.Buyer);
+        using (lease)
+        {
+            return lease is null ? ToFailure(refusal!) : await CallAsync(lease.Server, request, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<ToolRunResult> CallAsync(McpServer server, Request request, CancellationToken cancellationToken)
+    {
         for (var attempt = 0; ; attempt++)
         {
-            var (connection, refusal) = await ResolveAsync(definition, config, cancellationToken).ConfigureAwait(false);
+            var (connection, refusal) = await ResolveAsync(server, request.Definition, request.Config, request.Buyer, cancellationToken).ConfigureAwait(false);
+            if ((connection is null || attempt > 0) && server.Spec is { Buyer: not null, Command: null } && servers.Find(request.Config.Server) is { } owners)
+            {
+                // The owner's session has probably failed too. Once it is closed, calls to an unavailable server are refused before they are paid.
+                await owners.DropIfBrokenAsync().ConfigureAwait(false);
+            }
+
             if (connection is null)
             {
-                return ToolRunResult.Failure(refusal!.Code, refusal.Message);
+                return ToFailure(refusal!);
             }
 
             try
             {
-                return McpResultConverter.ToResult(await connection.CallAsync(config.Tool, parameters, cancellationToken).ConfigureAwait(false));
+                var response = await connection.CallAsync(request.Config.Tool, request.Parameters, request.OnProgress, cancellationToken).ConfigureAwait(false);
+                return McpResultConverter.ToResult(response);
             }
             catch (McpProtocolException e) when (attempt == 0 && IsSessionExpired(e))
             {
-                await servers.DropAsync(config.Server, connection).ConfigureAwait(false);
+                await server.DropAsync(connection).ConfigureAwait(false);
             }
             catch (McpProtocolException e)
             {
                 return ToolRunResult.Failure(ErrorCodes.ToolFailed, GetErrorMessage(e));
+            }
+            catch (HttpRequestException e) when (server.Login is not null && e.StatusCode == HttpStatusCode.Unauthorized)
+            {
+                await (servers.Find(request.Config.Server) ?? server).DropIfBrokenAsync().ConfigureAwait(false);
+                return ToFailure(ForCaller(new Refusal(ErrorCodes.LoginRequired, McpServerHandshake.DescribeFailure(e, server.Login)), request.Buyer));
             }
             catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
             {
                 var wasNotDelivered = WasNotDelivered(e);
                 if (wasNotDelivered || !connection.IsAlive)
                 {
-                    await servers.DropAsync(config.Server, connection).ConfigureAwait(false);
+                    await server.DropAsync(connection).ConfigureAwait(false);
                 }
 
                 if (attempt == 0 && wasNotDelivered)
@@ -121,16 +193,47 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
         }
     }
 
-    private async Task<(McpConnection? Connection, Refusal? Refusal)> ResolveAsync(
+    private static ToolRunResult ToFailure(Refusal refusal) => ToolRunResult.Failure(refusal.Code, refusal.Message);
+
+    // Omits the server's own error output, because a result can reach other peers. Only the owner can renew a login.
+    private static Refusal ForCaller(Refusal refusal, McpBuyer? buyer) =>
+        refusal.Code switch
+        {
+            ErrorCodes.LoginRequired when buyer is null => refusal,
+            ErrorCodes.BridgeStarting => refusal with { Message = "This tool's MCP server is still starting. Try again shortly." },
+            _ => new Refusal(
+                ErrorCodes.BridgeFailed,
+                "This tool's MCP server is unavailable. Try again in a minute. The details are in the log of the peer that offers the tool."
+            ),
+        };
+
+    private static async Task<(McpConnection? Connection, Refusal? Refusal)> ResolveAsync(
+        McpServer? server,
         ToolDefinition definition,
         McpToolConfiguration config,
+        McpBuyer? buyer,
         CancellationToken cancellationToken
     )
     {
-        var (connection, refusal) = await servers.ConnectAsync(config.Server, cancellationToken).ConfigureAwait(false);
+        if (server is null)
+        {
+            return (null, McpServerPool.NotRegistered);
+        }
+
+        // A buyer's instance starts after the payment, so the call waits for it.
+        var timeout = server.Spec.Buyer is null ? StartupWaitTimeout : McpServerSpec.StartupTimeout;
+        var (connection, refusal) = await server.ConnectAsync(timeout, ignoreBackoff: false, cancellationToken).ConfigureAwait(false);
         if (connection is null)
         {
-            return (null, refusal);
+            return (null, ForCaller(refusal!, buyer));
+        }
+
+        if (!await connection.RefreshAsync(cancellationToken).ConfigureAwait(false))
+        {
+            return (
+                null,
+                new Refusal(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly.")
+            );
         }
 
         if (!connection.Tools.TryGetValue(config.Tool, out var tool))
@@ -164,6 +267,7 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
             Args = { spec.Args },
             Env = { spec.Env.ToDictionary() },
             Sandbox = spec.Sandbox.ToEntry(),
+            WorkingDirectory = spec.WorkingDirectory ?? "",
             Tool = config.Tool,
             Pin = config.Pin,
             Parameters = parameters,
@@ -187,4 +291,6 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
         e
             is HttpRequestException { StatusCode: HttpStatusCode.NotFound }
                 or HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } };
+
+    private sealed record Request(ToolDefinition Definition, McpToolConfiguration Config, string Parameters, McpBuyer? Buyer, Action<ToolProgress>? OnProgress);
 }

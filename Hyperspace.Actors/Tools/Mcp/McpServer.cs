@@ -1,4 +1,6 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -12,6 +14,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// </summary>
 /// <param name="spec">The server's connection settings.</param>
 /// <param name="sandbox">The sandbox for a stdio server.</param>
+/// <param name="login">The OAuth login of an HTTP server, or null if it has none.</param>
 /// <param name="time">The time provider.</param>
 /// <param name="previous">Completes when the instance that this one replaces has stopped. Two instances must not run concurrently.</param>
 /// <param name="onToolsListed">Invoked whenever the tool list changes.</param>
@@ -20,6 +23,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal sealed class McpServer(
     McpServerSpec spec,
     McpSandbox sandbox,
+    McpLogin? login,
     TimeProvider time,
     Task previous,
     Action<IReadOnlyCollection<McpTool>> onToolsListed,
@@ -42,6 +46,9 @@ internal sealed class McpServer(
 
     /// <summary>The server's connection settings.</summary>
     public McpServerSpec Spec => spec;
+
+    /// <summary>The OAuth login of an HTTP server, or null if it has none.</summary>
+    public McpLogin? Login => login;
 
     /// <summary>The reason why a stdio server runs without the sandbox that it should have, or null. An explicit opt-out is not reported.</summary>
     public string? MissingSandboxReason => spec is { Command: not null, Sandbox: not { IsDisabled: true } } ? Bubblewrap.UnavailableReason : null;
@@ -82,6 +89,10 @@ internal sealed class McpServer(
         }
     }
 
+    /// <summary>Creates the mask for the server's credentials, including the current access token of its login.</summary>
+    public CredentialMask CreateMask() =>
+        login is null ? spec.CreateMask() : new(spec.Headers.Append(KeyValuePair.Create("Authorization", $"Bearer {login.Tokens.AccessToken}")));
+
     /// <summary>Returns the open connection, starting the server if necessary, or a refusal if the server is unavailable.</summary>
     /// <param name="timeout">The maximum time to wait for the server to start.</param>
     /// <param name="ignoreBackoff">Whether to start the server even during the backoff after a failure.</param>
@@ -105,18 +116,12 @@ internal sealed class McpServer(
             {
                 if (!ignoreBackoff && _retryAt > time.GetUtcNow())
                 {
-                    return (
-                        null,
-                        new Refusal(
-                            ErrorCodes.BridgeFailed,
-                            $"The MCP server is unavailable. This peer will try to connect again after {_retryAt:O}. Last error: {_lastError}"
-                        )
-                    );
+                    return (null, CreateRefusal($"This peer will try to connect again after {_retryAt:O}."));
                 }
 
                 var broken = _connection;
                 _connection = null;
-                _handshake = new McpServerHandshake(spec, sandbox, time, onToolsListed);
+                _handshake = new McpServerHandshake(spec, sandbox, login, time, onToolsListed);
                 _opening = Task.Run(() => OpenAsync(_handshake, broken), CancellationToken.None);
             }
 
@@ -134,9 +139,7 @@ internal sealed class McpServer(
 
         lock (_gate)
         {
-            return _connection is { } connection
-                ? (connection, null)
-                : (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable. Check its command or URL. Last error: {_lastError}"));
+            return _connection is { } connection ? (connection, null) : (null, CreateRefusal("Check its command or URL."));
         }
     }
 
@@ -154,7 +157,7 @@ internal sealed class McpServer(
             {
                 return refusal!.Code == ErrorCodes.BridgeStarting
                     ? new McpServerStatus(name, StartingFor: _handshake!.Elapsed)
-                    : new McpServerStatus(name, _lastError, _requiresCredentials);
+                    : new McpServerStatus(name, _lastError, _requiresCredentials) { LoginCommand = login?.Command };
             }
         }
 
@@ -168,8 +171,8 @@ internal sealed class McpServer(
         {
             var reason = limit.IsCancellationRequested
                 ? $"The server did not respond within {CheckTimeout.TotalSeconds:0} s."
-                : McpServerHandshake.DescribeFailure(e);
-            return new McpServerStatus(name, spec.Redact(reason), McpServerHandshake.IsAuthenticationFailure(e));
+                : McpServerHandshake.DescribeFailure(e, login);
+            return new McpServerStatus(name, spec.Redact(reason), McpServerHandshake.IsAuthenticationFailure(e)) { LoginCommand = login?.Command };
         }
     }
 
@@ -189,6 +192,29 @@ internal sealed class McpServer(
         await failed.DisposeAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Requests the tool list, and closes the connection if the server is unreachable or rejects the request.</summary>
+    public async Task DropIfBrokenAsync()
+    {
+        if (_connection is not { } connection)
+        {
+            return;
+        }
+
+        using var limit = new CancellationTokenSource(CheckTimeout, time);
+        try
+        {
+            await connection.RelistAsync(limit.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (McpServerPool.IsServerFailure(e))
+        {
+            // A slow server keeps its session and the state in it.
+            if (!limit.IsCancellationRequested)
+            {
+                await DropAsync(connection).ConfigureAwait(false);
+            }
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -201,6 +227,11 @@ internal sealed class McpServer(
 
         _stopping.Dispose();
     }
+
+    private Refusal CreateRefusal(string advice) =>
+        _requiresCredentials && !spec.HasAuthorizationHeader
+            ? new Refusal(ErrorCodes.LoginRequired, _lastError)
+            : new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable. {advice} Last error: {_lastError}");
 
     private string DescribeStartup()
     {
@@ -219,7 +250,7 @@ internal sealed class McpServer(
             await broken.DisposeAsync().ConfigureAwait(false);
         }
 
-        if (MissingSandboxReason is { } reason)
+        if (spec.Buyer is null && MissingSandboxReason is { } reason)
         {
             warn($"MCP server {spec.Label} runs without a sandbox and can read this peer's keys. {reason}");
         }
@@ -251,7 +282,11 @@ internal sealed class McpServer(
 
             if (!_stopping.IsCancellationRequested)
             {
-                warn($"MCP server {spec.Label} is unavailable: {_lastError}");
+                warn(
+                    spec.Buyer is null || _requiresCredentials
+                        ? $"MCP server {spec.Label} is unavailable: {_lastError}"
+                        : $"A buyer's instance of MCP server {spec.Label} did not start. If it cannot run twice, import it with --stateless. {_lastError}"
+                );
             }
         }
     }

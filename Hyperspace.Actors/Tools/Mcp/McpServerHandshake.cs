@@ -1,4 +1,6 @@
 using System.Net;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
@@ -10,7 +12,13 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// requests while it starts up. If both attempts fail for an HTTP server, <c>initialize</c> is therefore tried again. The last resort for an HTTP server is the
 /// older HTTP+SSE transport from 2024. See docs/decisions/ADR-0029-mcp-initialize-first.md.
 /// </summary>
-internal sealed class McpServerHandshake(McpServerSpec spec, McpSandbox sandbox, TimeProvider time, Action<IReadOnlyCollection<McpTool>> onToolsListed)
+internal sealed class McpServerHandshake(
+    McpServerSpec spec,
+    McpSandbox sandbox,
+    McpLogin? login,
+    TimeProvider time,
+    Action<IReadOnlyCollection<McpTool>> onToolsListed
+)
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly HandshakeKind[] StdioHandshakes = [HandshakeKind.Initialize, HandshakeKind.Discover];
@@ -51,7 +59,7 @@ internal sealed class McpServerHandshake(McpServerSpec spec, McpSandbox sandbox,
             }
             catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
             {
-                failures.Add(DescribeFailure(last = e));
+                failures.Add(DescribeFailure(last = e, login));
                 if (!ShouldTryNextHandshake(e))
                 {
                     break;
@@ -83,15 +91,14 @@ internal sealed class McpServerHandshake(McpServerSpec spec, McpSandbox sandbox,
             TransportMode = handshake == HandshakeKind.ServerSentEvents ? HttpTransportMode.Sse : HttpTransportMode.StreamableHttp,
             Name = "hyperspace",
             AdditionalHeaders = spec.Headers.ToDictionary(),
+            OAuth = login?.CreateOptions(),
         };
-        var sockets = new SocketsHttpHandler
-        {
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectTimeout = ConnectTimeout,
-        };
-        var http = new HttpClient(McpMessageStream.WrapResponses(sockets)) { Timeout = Timeout.InfiniteTimeSpan };
-        return await OpenAsync(handshake, new HttpClientTransport(options, http, ownsHttpClient: true), null, cancellationToken).ConfigureAwait(false);
+        var handler = McpMessageStream.WrapResponses(CreateHttpHandler());
+        var http = new HttpClient(login?.CreateHandler(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
+        var connection = await OpenAsync(handshake, new HttpClientTransport(options, http, ownsHttpClient: true), null, cancellationToken)
+            .ConfigureAwait(false);
+        connection.HasSession |= handshake == HandshakeKind.ServerSentEvents;
+        return connection;
     }
 
     private Task<McpConnection> OpenAsync(HandshakeKind handshake, IClientTransport transport, McpProcess? process, CancellationToken cancellationToken) =>
@@ -103,11 +110,28 @@ internal sealed class McpServerHandshake(McpServerSpec spec, McpSandbox sandbox,
             cancellationToken
         );
 
+    /// <summary>Creates the handler for requests to a remote server. It follows only redirects that keep credentials within their origin.</summary>
+    public static HttpMessageHandler CreateHttpHandler() =>
+        new SameOriginRedirectHandler(
+            new SocketsHttpHandler
+            {
+                UseCookies = false,
+                AllowAutoRedirect = false,
+                ConnectTimeout = ConnectTimeout,
+            }
+        );
+
     /// <summary>Returns a description of a failure for the operator.</summary>
-    public static string DescribeFailure(Exception failure) =>
-        IsAuthenticationFailure(failure)
-            ? "The server requires valid credentials. Pass them in headers, such as {\"Authorization\":\"Bearer …\"}."
-            : failure.Message;
+    public static string DescribeFailure(Exception failure, McpLogin? login) =>
+        failure switch
+        {
+            HttpRequestException { StatusCode: >= HttpStatusCode.MovedPermanently and <= HttpStatusCode.PermanentRedirect } redirect =>
+                $"The server redirected the request (HTTP {(int)redirect.StatusCode}). Only same-origin 307 and 308 are followed. Use the final URL.",
+            _ when !IsAuthenticationFailure(failure) => failure.Message,
+            _ when login is not null => $"The login has expired or was revoked. Run '{login.Command}'.",
+            _ => "The server requires valid credentials. For OAuth, run 'hyperspace tools login URL'. "
+                + "Otherwise, pass them in headers, such as {\"Authorization\":\"Bearer …\"}.",
+        };
 
     /// <summary>Returns whether a server rejected the request with HTTP 401 or 403.</summary>
     public static bool IsAuthenticationFailure(Exception failure) =>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -8,17 +9,26 @@ using ModelContextProtocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>The pool of this peer's MCP servers. Each server is identified by a key and has one connection.</summary>
+/// <summary>The pool of this peer's MCP servers. Each server has a key and an instance that lists the tools and serves the owner.</summary>
 /// <param name="time">The time provider.</param>
 /// <param name="sandbox">The sandbox for stdio servers.</param>
 /// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>
 /// <param name="beginWork">Reports the progress of a server's startup.</param>
 internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Action<string>? warn = null, BeginWork? beginWork = null) : IAsyncDisposable
 {
-    /// <summary>The maximum time that a call waits for a server to start.</summary>
-    private static readonly TimeSpan StartupWaitTimeout = TimeSpan.FromSeconds(10);
-
     private readonly ConcurrentDictionary<string, McpServer> _servers = new(StringComparer.Ordinal);
+    private McpBuyerInstances? _buyers;
+    private object? _buyersGate;
+
+    /// <summary>The refusal for a call to a server that is not in the pool.</summary>
+    public static Refusal NotRegistered { get; } =
+        new(ErrorCodes.BridgeFailed, "This tool's MCP server is no longer registered. Call bridge.registerMCPServer again.");
+
+    /// <summary>The OAuth logins, or null if this process connects to no remote servers.</summary>
+    public McpLoginStore? Logins { get; init; }
+
+    /// <summary>The buyers' instances of the stateful servers.</summary>
+    public McpBuyerInstances Buyers => LazyInitializer.EnsureInitialized(ref _buyers, ref _buyersGate, () => new McpBuyerInstances(time, CreateForBuyer));
 
     /// <summary>The sandbox for stdio servers.</summary>
     public McpSandbox Sandbox => sandbox;
@@ -31,16 +41,18 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
 
     /// <summary>
     /// Adds a server to the pool without starting it. Tool configurations refer to the server by its key. If the pool already has this server with different
-    /// settings, the old instance is stopped and replaced.
+    /// settings or another login, the old instances are stopped and replaced.
     /// </summary>
     public void Add(McpServerSpec spec)
     {
         var key = spec.Key;
         var known = _servers.GetValueOrDefault(key);
-        if (known?.Spec.IsSame(spec) != true)
+        var login = FindLogin(spec);
+        if (known is null || !known.Spec.IsSame(spec) || known.Login != login)
         {
             var previous = known?.DisposeAsync().AsTask() ?? Task.CompletedTask;
-            _servers[key] = new McpServer(spec, sandbox, time, previous, tools => OnToolsListed?.Invoke(key, tools), warn ?? (_ => { }), beginWork);
+            _servers[key] = new McpServer(spec, sandbox, login, time, previous, tools => OnToolsListed?.Invoke(key, tools), warn ?? (_ => { }), beginWork);
+            _ = _buyers?.StopAsync(key);
         }
     }
 
@@ -57,9 +69,6 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
         }
     }
 
-    /// <summary>Returns a server's connection settings, or null if the server is not in the pool.</summary>
-    public McpServerSpec? FindSpec(string key) => _servers.GetValueOrDefault(key)?.Spec;
-
     /// <summary>Returns whether a server is connected and can be called immediately.</summary>
     public bool IsConnected(string key) => _servers.TryGetValue(key, out var server) && server.IsConnected;
 
@@ -70,37 +79,34 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
     /// <summary>Returns whether the last attempt to connect to a server failed.</summary>
     public bool IsFailing(string key) => _servers.TryGetValue(key, out var server) && server.IsFailing;
 
-    /// <summary>
-    /// Returns a server's connection for a tool call, or a refusal. The refusal omits the server's own error output, because the caller may be untrusted.
-    /// </summary>
-    public async Task<(McpConnection? Connection, Refusal? Refusal)> ConnectAsync(string key, CancellationToken cancellationToken)
+    /// <summary>Returns the owner's instance of a server, or null if the server is not in the pool.</summary>
+    public McpServer? Find(string key) => _servers.GetValueOrDefault(key);
+
+    /// <summary>Stores a server's OAuth login, and reconnects the servers that use it. Returns a refusal, or null on success.</summary>
+    public Refusal? StoreLogin(string url, string login)
     {
-        if (!_servers.TryGetValue(key, out var server))
+        var endpoint = Uri.TryCreate(url, UriKind.Absolute, out var parsed) ? parsed : null;
+        if ((McpLoginStore.ValidateUrl(endpoint) ?? Logins!.Put(endpoint!, login)) is { } refusal)
         {
-            return (null, new Refusal(ErrorCodes.BridgeFailed, "This tool's MCP server is no longer registered. Call bridge.registerMCPServer again."));
+            return refusal;
         }
 
-        var (connection, refusal) = await server.ConnectAsync(StartupWaitTimeout, ignoreBackoff: false, cancellationToken).ConfigureAwait(false);
-        if (connection is null)
+        foreach (var server in _servers.Values.Where(server => server.Login != FindLogin(server.Spec)).ToList())
         {
-            return (
-                null,
-                refusal! with
-                {
-                    Message =
-                        refusal.Code == ErrorCodes.BridgeStarting
-                            ? "This tool's MCP server is still starting. Try again shortly."
-                            : "This tool's MCP server is unavailable. Try again in a minute. The details are in the log of the peer that offers the tool.",
-                }
-            );
+            Add(server.Spec);
+            Start(server.Spec.Key);
         }
 
-        return await connection.RefreshAsync(cancellationToken).ConfigureAwait(false)
-            ? (connection, null)
-            : (
-                null,
-                new Refusal(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly.")
-            );
+        return null;
+    }
+
+    /// <summary>Deletes a server's OAuth login, unless another server uses it.</summary>
+    public void RemoveLogin(string key)
+    {
+        if (Find(key) is { Login: { } login } server && _servers.Values.Count(other => other.Login == login) == 1)
+        {
+            Logins!.Remove(server.Spec.Endpoint!);
+        }
     }
 
     /// <summary>
@@ -130,23 +136,29 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
         }
         catch (Exception e) when (IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
-            return (null, new Refusal(ErrorCodes.BridgeFailed, $"Could not list the MCP server's tools: {server.Spec.Redact(e.Message)}"));
+            var code =
+                McpServerHandshake.IsAuthenticationFailure(e) && !server.Spec.HasAuthorizationHeader ? ErrorCodes.LoginRequired : ErrorCodes.BridgeFailed;
+            return (
+                null,
+                new Refusal(code, $"Could not list the MCP server's tools: {server.Spec.Redact(McpServerHandshake.DescribeFailure(e, server.Login))}")
+            );
         }
     }
 
-    /// <summary>Closes a failed connection. Does nothing if a new connection has already replaced it.</summary>
-    public Task DropAsync(string key, McpConnection failed) => _servers.TryGetValue(key, out var server) ? server.DropAsync(failed) : Task.CompletedTask;
-
-    /// <summary>Removes a server from the pool and stops its process.</summary>
+    /// <summary>Removes a server from the pool and stops its processes.</summary>
     public async Task RemoveAsync(string key)
     {
         if (_servers.TryRemove(key, out var server))
         {
-            await server.DisposeAsync().ConfigureAwait(false);
+            await Task.WhenAll(server.DisposeAsync().AsTask(), _buyers?.StopAsync(key) ?? Task.CompletedTask).ConfigureAwait(false);
         }
     }
 
-    public async ValueTask DisposeAsync() => await Task.WhenAll(_servers.Keys.ToList().ConvertAll(RemoveAsync)).ConfigureAwait(false);
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_servers.Keys.ToList().ConvertAll(RemoveAsync)).ConfigureAwait(false);
+        await (_buyers?.DisposeAsync() ?? default).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Returns whether an exception was caused by the connection or the server's response. Any other exception is a bug in this peer. Argument exceptions also
@@ -164,4 +176,12 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
                 or ArgumentException
                 or InvalidOperationException
                 or NotSupportedException;
+
+    private McpLogin? FindLogin(McpServerSpec spec) => spec is { Endpoint: { } endpoint, HasAuthorizationHeader: false } ? Logins?.Find(endpoint) : null;
+
+    // Only the owner's instance reports tools, because a buyer could change the list of its own instance.
+    private McpServer? CreateForBuyer(string key, McpBuyer buyer, Task previous) =>
+        Find(key) is { } owners
+            ? new McpServer(owners.Spec with { Buyer = buyer }, sandbox, owners.Login, time, previous, _ => { }, warn ?? (_ => { }), beginWork: null)
+            : null;
 }

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 
@@ -28,20 +29,58 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
 
     private const string StdioScheme = "stdio://";
 
+    // Part of the key of registered servers. Changing the list would separate them from their tools.
+    private static readonly string[] RelativeScriptExtensions = [".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".rb", ".php", ".sh", ".dll", ".jar"];
+
     /// <summary>The headers to add to each request to an HTTP server.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ImmutableDictionary<string, string>.Empty;
 
     /// <summary>The sandbox settings of a stdio server, or null if an older version registered the server.</summary>
     public SandboxSettings? Sandbox { get; init; }
 
-    /// <summary>The key that identifies the server on this peer. Specs with the same URL and arguments have the same key.</summary>
-    public string Key => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(new object[] { Url, Args }))))[..16];
+    /// <inheritdoc cref="ToolCommands.RegisterMcpServer.Name"/>
+    public string? Name { get; init; }
+
+    /// <inheritdoc cref="ToolCommands.RegisterMcpServer.WorkingDirectory"/>
+    public string? WorkingDirectory { get; init; }
+
+    /// <summary>The buyer that this instance of the server serves, or null for the owner's instance. The value is never persisted.</summary>
+    public McpBuyer? Buyer { get; init; }
+
+    /// <summary>
+    /// The key that identifies the server on this peer: a hash of its name, or else of its URL and arguments. The working directory counts only if the command
+    /// line has a relative path, so that importing an npx package again from another directory replaces the first registration.
+    /// </summary>
+    public string Key
+    {
+        get
+        {
+            object[] identity =
+                Name is not null ? [Name]
+                : NeedsWorkingDirectory ? [Url, Args, WorkingDirectory!]
+                : [Url, Args];
+            return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(identity))))[..16];
+        }
+    }
+
+    /// <summary>Whether the server has a working directory and its command line contains a relative path.</summary>
+    public bool NeedsWorkingDirectory => WorkingDirectory is not null && (HasRelativeCommand || Args.Any(IsRelativePath));
+
+    /// <summary>The reason why this process cannot use the working directory, or null. A service often cannot read the folders of its users.</summary>
+    public string? WorkingDirectoryProblem =>
+        WorkingDirectory is null || FilePaths.IsReadableFolder(WorkingDirectory) ? null : $"The peer cannot read the working directory '{WorkingDirectory}'.";
+
+    /// <summary>Whether the command is a relative path, as opposed to an absolute path or a name to search on the PATH.</summary>
+    public bool HasRelativeCommand => Command is { } command && !Path.IsPathRooted(command) && Path.GetFileName(command) != command;
 
     /// <summary>The command of a stdio server, or null for other servers.</summary>
     public string? Command => Url.StartsWith(StdioScheme, StringComparison.OrdinalIgnoreCase) ? Url[StdioScheme.Length..] : null;
 
     /// <summary>The URL of a streamable HTTP server, or null for other servers.</summary>
     public Uri? Endpoint => Uri.TryCreate(Url, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https" ? uri : null;
+
+    /// <summary>Whether the user supplied an Authorization header, which takes precedence over an OAuth login.</summary>
+    public bool HasAuthorizationHeader => Headers.Keys.Contains("Authorization", StringComparer.OrdinalIgnoreCase);
 
     /// <summary>A name for logs and errors. Omits the arguments and the URL's credentials, path and query, which may contain secrets.</summary>
     public string Label => Command is { } command ? $"'{Path.GetFileName(command)}'" : $"{Endpoint?.GetOrigin()}";
@@ -60,6 +99,15 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
                 "Invalid args or env. An argument can have at most 8192 characters. "
                     + "An environment variable's name must have 1 to 256 characters, and its value at most 32768."
             ),
+            { Name: { } name } when string.IsNullOrWhiteSpace(name) || name.Length > 128 => new Refusal(
+                ErrorCodes.InvalidParams,
+                "Invalid server name: expected 1 to 128 characters."
+            ),
+            { Endpoint: not null, WorkingDirectory: not null } => new Refusal(ErrorCodes.InvalidParams, "An HTTP server has no working directory. Omit cwd."),
+            { WorkingDirectory: { } directory } when !Path.IsPathFullyQualified(directory) || directory.Contains('\0', StringComparison.Ordinal) => new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid working directory '{directory}': expected an absolute path."
+            ),
             { Command.Length: > 0, Headers.Count: > 0 } => new Refusal(ErrorCodes.InvalidParams, "A stdio server does not accept headers. Use env instead."),
             { Endpoint: not null } when Args.Count > 0 || Env.Count > 0 => new Refusal(
                 ErrorCodes.InvalidParams,
@@ -77,8 +125,13 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
             _ => new Refusal(ErrorCodes.InvalidParams, "Invalid server url: expected stdio://COMMAND, http://… or https://…."),
         };
 
-    /// <summary>Returns whether both specs have the same server, environment, headers and sandbox settings.</summary>
-    public bool IsSame(McpServerSpec other) => Key == other.Key && IsSame(Env, other.Env) && IsSame(Headers, other.Headers) && IsSame(Sandbox, other.Sandbox);
+    /// <summary>Returns whether both specs have the same server, working directory, environment, headers and sandbox settings.</summary>
+    public bool IsSame(McpServerSpec other) =>
+        (Name, Url, WorkingDirectory) == (other.Name, other.Url, other.WorkingDirectory)
+        && Args.SequenceEqual(other.Args)
+        && IsSame(Env, other.Env)
+        && IsSame(Headers, other.Headers)
+        && IsSame(Sandbox, other.Sandbox);
 
     /// <summary>Creates the mask for the credentials among the server's environment variables and headers.</summary>
     public CredentialMask CreateMask() => new(Env.Concat(Headers));
@@ -93,6 +146,9 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
         one is null || other is null
             ? one == other
             : one.IsDisabled == other.IsDisabled && one.AllowRead.SequenceEqual(other.AllowRead) && one.AllowWrite.SequenceEqual(other.AllowWrite);
+
+    private static bool IsRelativePath(string argument) =>
+        argument.Split('/', '\\')[0] is "." or ".." || (!Path.IsPathRooted(argument) && RelativeScriptExtensions.Contains(Path.GetExtension(argument)));
 
     private static bool IsValidHeader(string name, string value)
     {

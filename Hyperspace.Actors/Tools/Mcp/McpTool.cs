@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts.Tools;
 
@@ -17,6 +18,9 @@ internal sealed record McpTool(string Name, string Description, string InputSche
 
     /// <summary>The reason that this peer cannot run the tool, or null if the tool is supported.</summary>
     public string? UnusableReason { get; init; }
+
+    /// <summary>The tool's annotations, or null if the server declares none.</summary>
+    public ToolHints? Hints { get; init; }
 
     /// <summary>
     /// The SHA-256 hash of the tool's description and schema. The hash is stored when the tool is registered. It prevents a "rug pull" attack, in which a
@@ -59,10 +63,26 @@ internal sealed record McpTool(string Name, string Description, string InputSche
         var schema = tool.TryGetProperty("inputSchema", out var schemaElement) ? schemaElement.GetRawText() : """{"type":"object"}""";
         return new McpTool(name, tool.GetStringOrNull("description") ?? tool.GetStringOrNull("title") ?? name, schema)
         {
+            Hints = ParseHints(tool),
             UnusableReason =
                 tool.TryGetProperty("execution", out var execution) && execution.GetStringOrNull("taskSupport") == "required"
                     ? "it requires task-based execution (execution.taskSupport is \"required\"), which the bridge does not support"
                     : null,
         };
+    }
+
+    private static ToolHints? ParseHints(JsonElement tool)
+    {
+        var annotations = tool.TryGetProperty("annotations", out var found) ? found : default;
+        var title = ToolHintsMapping.CleanTitle(tool.GetStringOrNull("title") ?? annotations.GetStringOrNull("title"));
+        var hints = new ToolHints(title, Get("readOnlyHint"), Get("destructiveHint"), Get("idempotentHint"), Get("openWorldHint"));
+        return hints == new ToolHints(null, null, null, null, null) ? null : hints;
+
+        bool? Get(string name) =>
+            annotations.ValueKind == JsonValueKind.Object
+            && annotations.TryGetProperty(name, out var hint)
+            && hint.ValueKind is JsonValueKind.True or JsonValueKind.False
+                ? hint.GetBoolean()
+                : null;
     }
 }

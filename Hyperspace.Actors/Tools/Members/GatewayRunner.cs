@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Tools.Common;
@@ -29,27 +30,32 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     public TimeSpan MaxRunDuration => localRunner?.MaxRunDuration ?? ToolLimits.MaxRunDuration;
 
     /// <summary>Registers the handlers with which the gateway process prepares and runs tools on behalf of cluster members.</summary>
-    public static void Serve(PeerCluster cluster, ToolCatalog catalog)
+    public static void Serve(PeerCluster cluster, ToolCatalog catalog, TimeProvider time)
     {
         cluster.Inbound.HandleUnary<Prepare, Refusal>(
             async (request, stop) =>
                 await catalog
                     .Runners.GetRunner(request.Tool.Provider)
-                    .PrepareAsync(GetDefinition(request.Tool), request.Tool.Provider.Configuration, stop)
+                    .PrepareAsync(GetDefinition(request.Tool), request.Tool.Provider.Configuration, request.Caller, stop)
                     .ConfigureAwait(false)
         );
-        cluster.Inbound.HandleUnary<Run, Ran>(
-            async (request, stop) =>
-            {
-                var (started, provider, definition) = (Stopwatch.GetTimestamp(), request.Tool.Provider, GetDefinition(request.Tool));
-                var call = new PricedCall(new CallKey(request.Caller, request.RequestId), ToolPrice.From(definition));
-                var run = await catalog
-                    .Runners.GetRunner(provider)
-                    .RunAsync(definition, provider.Configuration, request.Parameters, call, stop)
-                    .ConfigureAwait(false);
-                return new Ran(run.ToOutcome(Stopwatch.GetElapsedTime(started)));
-            }
+        cluster.Inbound.Handle<Run>(
+            (request, stop) =>
+                request.WantsProgress
+                    ? ProgressReports.InterleaveAsync((report, token) => RespondAsync(request, report, token), progress => new Progressed(progress), time, stop)
+                    : RespondAsync(request, null, stop)
         );
+
+        async IAsyncEnumerable<object> RespondAsync(Run request, Action<ToolProgress>? onProgress, [EnumeratorCancellation] CancellationToken stop)
+        {
+            var (started, provider, definition) = (Stopwatch.GetTimestamp(), request.Tool.Provider, GetDefinition(request.Tool));
+            var call = new PricedCall(new CallKey(request.Caller, request.RequestId), ToolPrice.From(definition)) { OnProgress = onProgress };
+            var run = await catalog
+                .Runners.GetRunner(provider)
+                .RunAsync(definition, provider.Configuration, request.Parameters, call, stop)
+                .ConfigureAwait(false);
+            yield return new Ran(run.ToOutcome(Stopwatch.GetElapsedTime(started)));
+        }
 
         // A paid call must run even if the tool has since been changed or removed.
         ToolDefinition GetDefinition(Tool tool) =>
@@ -65,11 +71,14 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
 
     public string WithCaller(string parameters, PeerId? caller) => localRunner?.WithCaller(parameters, caller) ?? parameters;
 
-    public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+        PrepareAsync(definition, configuration, caller: null, cancellationToken);
+
+    public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
         canRunLocally?.Invoke(configuration) == true
             ? await localRunner!.PrepareAsync(definition, configuration, cancellationToken).ConfigureAwait(false)
             : await cluster
-                .Outbound.AskAsync<Refusal>(cluster.Gateway, new Prepare(CreateToolReference(definition, configuration)), cancellationToken)
+                .Outbound.AskAsync<Refusal>(cluster.Gateway, new Prepare(CreateToolReference(definition, configuration), caller), cancellationToken)
                 .ConfigureAwait(false);
 
     public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
@@ -90,8 +99,21 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
 
         try
         {
-            var run = new Run(CreateToolReference(definition, configuration), parameters, call.Key.Caller, call.Key.RequestId);
-            return ToolRunResult.FromOutcome((await cluster.Outbound.AskAsync<Ran>(cluster.Gateway, run, cancellationToken).ConfigureAwait(false))!.Outcome);
+            var run = new Run(CreateToolReference(definition, configuration), parameters, call.Key.Caller, call.Key.RequestId, call.OnProgress is not null);
+            Ran? ran = null;
+            await foreach (var part in cluster.Outbound.CallAsync(cluster.Gateway, "", run, cancellationToken).ConfigureAwait(false))
+            {
+                if (part is Progressed progressed)
+                {
+                    call.OnProgress?.Invoke(progressed.Progress);
+                }
+                else
+                {
+                    ran = (Ran)part;
+                }
+            }
+
+            return ToolRunResult.FromOutcome(ran!.Outcome);
         }
         catch (RpcException e)
         {
@@ -110,10 +132,12 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     /// <summary>
     /// A message that asks the leader process whether a tool is ready to run. The reply is a <see cref="Refusal"/> if the tool cannot run now.
     /// </summary>
-    internal sealed record Prepare(Tool Tool) : IInternalMessage;
+    internal sealed record Prepare(Tool Tool, string? Caller) : IInternalMessage;
 
-    /// <summary>A message that asks the leader process to run a tool. The reply is a <see cref="Ran"/> message.</summary>
-    internal sealed record Run(Tool Tool, string Parameters, string Caller, string RequestId) : IInternalMessage;
+    /// <summary>A message that asks the leader process to run a tool. The reply is any progress, followed by a <see cref="Ran"/> message.</summary>
+    internal sealed record Run(Tool Tool, string Parameters, string Caller, string RequestId, bool WantsProgress) : IInternalMessage;
+
+    internal sealed record Progressed(ToolProgress Progress) : IInternalMessage;
 
     internal sealed record Ran(ToolOutcome Outcome) : IInternalMessage;
 }

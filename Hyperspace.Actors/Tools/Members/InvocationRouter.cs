@@ -33,10 +33,10 @@ internal sealed record InvocationFrame(byte[] Payload) : ILargePart
     public bool IsLarge => Payload.Length >= UnsentResponseLimiter.LargeThresholdBytes;
 
     /// <summary>
-    /// Returns whether this frame confirms that a payment was accepted. Such a frame is never the last one in a response. Only the frame's first field is
-    /// parsed, because a frame that contains a tool result can be large.
+    /// Returns the frame's type. Only the frame's first field is parsed, because a frame that contains a tool result can be large.
     /// </summary>
-    public bool IsPaymentAccepted() => WireFormat.GetTagFieldNumber(new CodedInputStream(Payload).ReadTag()) == ToolInvocationFrame.PaymentAcceptedFieldNumber;
+    public ToolInvocationFrame.FrameOneofCase GetCase() =>
+        (ToolInvocationFrame.FrameOneofCase)WireFormat.GetTagFieldNumber(new CodedInputStream(Payload).ReadTag());
 }
 
 /// <summary>
@@ -108,9 +108,9 @@ internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls cal
         {
             await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(region, entityId, serve, cancellationToken).ConfigureAwait(false))
             {
-                if (frame.IsPaymentAccepted())
+                if (frame.GetCase() is var type and (ToolInvocationFrame.FrameOneofCase.PaymentAccepted or ToolInvocationFrame.FrameOneofCase.Progress))
                 {
-                    runContinues = true;
+                    runContinues |= type == ToolInvocationFrame.FrameOneofCase.PaymentAccepted;
                     yield return frame.Payload;
                 }
                 else

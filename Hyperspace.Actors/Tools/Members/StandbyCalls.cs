@@ -79,7 +79,11 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, McpSa
             return refused;
         }
 
-        var spec = new McpServerSpec(call.Url, [.. call.Args], call.Env) { Sandbox = call.Sandbox.ToSettings() };
+        var spec = new McpServerSpec(call.Url, [.. call.Args], call.Env)
+        {
+            Sandbox = call.Sandbox.ToSettings(),
+            WorkingDirectory = call.WorkingDirectory.Length > 0 ? call.WorkingDirectory : null,
+        };
         using var use = _servers.Take(spec);
         try
         {

@@ -26,7 +26,7 @@ internal sealed record AttachMcpServer(
     IReadOnlyList<string> Capabilities
 )
 {
-    /// <summary>Whether the MCP server keeps no state between calls. If so, this peer's follower processes can run their own instances of the server.</summary>
+    /// <inheritdoc cref="ToolCommands.RegisterMcpServer.IsStateless"/>
     public bool IsStateless { get; init; }
 
     /// <inheritdoc cref="ToolCommands.Register.IsPriceOmitted"/>
@@ -68,7 +68,7 @@ internal sealed partial record ToolRegistryState
 
         var audience = command.Audience ?? replaced.FirstOrDefault()?.Definition.Audience ?? Audience.Public;
         var offer = new McpOffer(command.Price, command.Capabilities) { IsStateless = command.IsStateless, Audience = audience };
-        var prefix = Servers.TryGetValue(key, out var known) ? known.Prefix : FindUnusedPrefix(command.ServerName);
+        var prefix = Servers.TryGetValue(key, out var known) ? known.Prefix : FindUnusedPrefix(command.Spec.Name ?? command.ServerName);
         var server = new McpServerAdded(command.Spec, prefix) { AllToolsOffer = command.SelectedTools is null ? offer : null };
         var (added, skipped) = CreateToolEvents(server, offer, command.ListedTools.Where(t => command.SelectedTools?.Contains(t.Name) != false));
         if (added.Count == 0)
@@ -108,7 +108,7 @@ internal sealed partial record ToolRegistryState
             var approved = McpToolConfiguration.Parse(tool.Provider.Configuration);
             var current = listed.GetValueOrDefault(approved.Tool);
             var isOffered = Tools.ContainsKey(name);
-            if (current is null || (isOffered && current.Pin == approved.Pin))
+            if (current is null || (isOffered && current.Pin == approved.Pin && current.Hints == tool.Definition.Hints))
             {
                 events.AddRange(current is null && isOffered ? [new ToolWithdrawn(name)] : []);
             }
@@ -120,8 +120,9 @@ internal sealed partial record ToolRegistryState
             }
             else
             {
-                // The tool is listed again, or its pin was computed by an earlier build with a different algorithm.
-                events.Add(new ToolAdded(tool with { Provider = tool.Provider with { Configuration = (approved with { Pin = current.Pin }).ToString() } }));
+                // The tool is listed again, its annotations changed, or its pin was computed by an earlier build with a different algorithm.
+                var provider = tool.Provider with { Configuration = (approved with { Pin = current.Pin }).ToString() };
+                events.Add(new ToolAdded(new RegisteredTool(tool.Definition with { Hints = current.Hints }, provider)));
             }
         }
 
@@ -155,6 +156,7 @@ internal sealed partial record ToolRegistryState
                     new ToolDefinition(CreateMcpToolName(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price)
                     {
                         Audience = offer.Audience,
+                        Hints = tool.Hints,
                     },
                     serverValidates: true
                 );

@@ -68,6 +68,7 @@ internal static class ToolsJournal
             ProviderConfiguration = tool.Provider.Configuration,
             AgentCard = tool.Definition.Card?.Json ?? "",
             Audience = tool.Definition.Audience.Value,
+            Hints = tool.Definition.Hints?.ToWire(),
         };
 
     private static RegisteredTool FromEntry(ToolEntry entry) =>
@@ -83,6 +84,7 @@ internal static class ToolsJournal
             {
                 Card = entry.AgentCard.Length > 0 ? AnnouncedCard.FromJson(entry.AgentCard) : null,
                 Audience = new Audience(entry.Audience),
+                Hints = entry.Hints?.ToHints(),
             },
             new ToolProvider(entry.ProviderType, entry.ProviderConfiguration)
         );
@@ -107,6 +109,8 @@ internal static class ToolsJournal
             Args = { server.Spec.Args },
             Env = { server.Spec.Env.ToDictionary() },
             Prefix = server.Prefix,
+            Name = server.Spec.Name ?? "",
+            WorkingDirectory = server.Spec.WorkingDirectory ?? "",
             Sandbox = server.Spec.Sandbox.ToEntry(),
             Headers = { server.Spec.Headers.ToDictionary() },
             All = server.AllToolsOffer is not { } all
@@ -127,6 +131,8 @@ internal static class ToolsJournal
             {
                 Headers = entry.Headers.ToImmutableDictionary(),
                 Sandbox = entry.Sandbox.ToSettings(),
+                Name = entry.Name.Length > 0 ? entry.Name : null,
+                WorkingDirectory = entry.WorkingDirectory.Length > 0 ? entry.WorkingDirectory : null,
             },
             entry.Prefix
         )

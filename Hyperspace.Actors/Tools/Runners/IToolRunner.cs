@@ -31,6 +31,10 @@ internal interface IToolRunner
     /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
     ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken);
 
+    /// <summary>Checks that a tool can run now for a caller (a peer ID or a payer's address). Returns a refusal, or null if the tool is ready.</summary>
+    ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
+        PrepareAsync(definition, configuration, cancellationToken);
+
     /// <summary>Adds the caller's identity to the parameters if the tool needs it.</summary>
     /// <param name="parameters">The parameters as a JSON object.</param>
     /// <param name="caller">The calling peer, authenticated by its connection, or null if the client is not a peer.</param>

@@ -10,7 +10,11 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <summary>The caller, request id and price of a tool call.</summary>
 /// <param name="Key">The caller and its request id.</param>
 /// <param name="Price">The price paid for the call.</param>
-internal sealed record PricedCall(CallKey Key, ToolPrice Price);
+internal sealed record PricedCall(CallKey Key, ToolPrice Price)
+{
+    /// <summary>Receives the tool's progress reports, or null if the caller wants none. The callback must not block.</summary>
+    public Action<ToolProgress>? OnProgress { get; init; }
+}
 
 /// <summary>
 /// Adds the caller's identity and the price to each request for an HTTP tool. The request is then signed with this peer's key, using HTTP Message Signatures

@@ -70,7 +70,7 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, MppSessionVerifie
             requestsContent
             && (
                 calls.Find(definition.Name, request.Parameters, streams: true).Refusal
-                ?? await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false)
+                ?? await calls.PrepareAsync(tool, caller: null, cancellationToken).ConfigureAwait(false)
             )
                 is { } refusal
         )

@@ -151,7 +151,7 @@ internal sealed partial class HttpToolSeller(
 
         async ValueTask<SaleResponse?> ValidateAsync() =>
             charge.ExpiryProblem is { } late ? CreateChallengeResponse(late)
-            : await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false) is { } unready
+            : await calls.PrepareAsync(tool, call.Caller, cancellationToken).ConfigureAwait(false) is { } unready
                 ? SaleResponses.Refused(unready with { Code = ErrorCodes.PeerUnreachable })
             : runs.IsFull
                 ? SaleResponses.Refused(

@@ -65,10 +65,16 @@ internal sealed class PeerDiagnosis(
     internal static Finding? ToFinding(McpServerStatus server) =>
         server switch
         {
+            { NeedsCredentials: true, LoginCommand: { } login } => Findings.Broken(
+                "mcp",
+                $"The login for MCP server '{server.Name}' has expired or was revoked.",
+                $"Run '{login}'."
+            ),
             { NeedsCredentials: true } => Findings.Broken(
                 "mcp",
                 $"MCP server '{server.Name}' rejected the configured credentials. The token has probably expired.",
-                "Run 'hyperspace tools import' again with a new token in --header or --env. Keep the same --tool options as before."
+                "Run 'hyperspace tools import' again with a new token in --header or --env. Keep the same --tool options as before. "
+                    + "If the server uses OAuth, run 'hyperspace tools login URL' instead."
             ),
             { Problem: { } problem } => Findings.Broken(
                 "mcp",

@@ -86,7 +86,10 @@ internal static class ApiResults
             tool.Tier,
             ToTrust(tool.Relation),
             directory.GetDisplayName(tool.PeerId),
-            directory.GetAudienceName(tool.Definition.Audience)
+            directory.GetAudienceName(tool.Definition.Audience),
+            tool.Definition.Hints is { } hints
+                ? new Dto.DeclaredAnnotations(hints.Title, hints.IsReadOnly, hints.IsDestructive, hints.IsIdempotent, hints.IsOpenWorld)
+                : null
         );
 
     /// <summary>Returns the value of a result's <c>trust</c> field for a provider.</summary>

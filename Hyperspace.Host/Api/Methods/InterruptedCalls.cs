@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
@@ -39,14 +40,15 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
 
     /// <summary>Calls a tool, or returns the result of an identical call that was interrupted.</summary>
     /// <param name="invoke">The call.</param>
+    /// <param name="onProgress">Receives the tool's progress reports, or null if the client wants none.</param>
     /// <param name="cancellationToken">A token that is canceled when the client disconnects or cancels the call.</param>
     /// <exception cref="JsonRpcException">The call was refused or timed out.</exception>
-    public async Task<InvocationResult> InvokeAsync(ToolCommands.Invoke invoke, CancellationToken cancellationToken)
+    public async Task<InvocationResult> InvokeAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
     {
         var earlier = Take(invoke);
         if (invoke.IdempotencyKey is { } key)
         {
-            return await InvokeWithKeyAsync(invoke, (invoke.SessionId.Value, key), cancellationToken);
+            return await InvokeWithKeyAsync(invoke, (invoke.SessionId.Value, key), onProgress, cancellationToken);
         }
 
         if (earlier is { Result: { } pending })
@@ -61,7 +63,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
 
         invoke = invoke with { CallId = Guid.CreateVersion7().ToString("N") };
-        var result = AskAsync(invoke, CancellationToken.None);
+        var result = AskAsync(invoke, onProgress, CancellationToken.None);
         await WaitAsync(new Call(invoke, result), cancellationToken);
         return await result;
     }
@@ -69,13 +71,18 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     private static bool IsUnresolved(JsonRpcException error) => error.StableCode is ErrorCodes.Timeout or ErrorCodes.PaymentPending;
 
     // The session stores the result of a call with a key, so only the cancellation is left to this class.
-    private async Task<InvocationResult> InvokeWithKeyAsync(ToolCommands.Invoke invoke, (string, string) key, CancellationToken cancellationToken)
+    private async Task<InvocationResult> InvokeWithKeyAsync(
+        ToolCommands.Invoke invoke,
+        (string, string) key,
+        Action<ToolProgress>? onProgress,
+        CancellationToken cancellationToken
+    )
     {
         var mayBeRunning = true;
         AddWaiting(key, 1);
         try
         {
-            var result = await AskAsync(invoke, cancellationToken);
+            var result = await AskAsync(invoke, onProgress, cancellationToken);
             mayBeRunning = result.IsLost;
             return result;
         }
@@ -94,8 +101,12 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
     }
 
-    private Task<InvocationResult> AskAsync(ToolCommands.Invoke invoke, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, invoke.Timeout + TimeoutMargin, cancellationToken);
+    private Task<InvocationResult> AskAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Tools, InvocationResult>(
+            onProgress is null ? invoke : new InvokeWithProgress(invoke, onProgress),
+            invoke.Timeout + TimeoutMargin,
+            cancellationToken
+        );
 
     /// <summary>Waits until a call has ended. If the client gives up first, retains the call and throws.</summary>
     private async Task WaitAsync(Call call, CancellationToken cancellationToken)
@@ -191,7 +202,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
             }
             else
             {
-                await AskAsync(call.Command with { CancelsEarlierCall = true, Timeout = CancelTimeout }, Stopping);
+                await AskAsync(call.Command with { CancelsEarlierCall = true, Timeout = CancelTimeout }, onProgress: null, Stopping);
             }
 
             return true;

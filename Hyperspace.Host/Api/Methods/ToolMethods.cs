@@ -102,7 +102,7 @@ internal static class ToolMethods
                 }
             ),
             ApiMethod.Create(
-                async (Dto.ToolInvoke request, CancellationToken ct) =>
+                async (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) =>
                 {
                     var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
                     var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
@@ -114,7 +114,7 @@ internal static class ToolMethods
                             ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
                             : null,
                     };
-                    return ApiResults.From(await calls.InvokeAsync(invoke, ct), invoke.Params);
+                    return ApiResults.From(await calls.InvokeAsync(invoke, ToolProgressObserver.Find(request.ProgressId, client), ct), invoke.Params);
                 }
             ),
             ApiMethod.Create(
@@ -136,6 +136,8 @@ internal static class ToolMethods
                         Headers = request.Headers ?? None,
                         IsPriceOmitted = request.Price is null,
                         IsStateless = request.Stateless,
+                        Name = request.Name,
+                        WorkingDirectory = request.Cwd,
                         Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox),
                         Audience = ResolveAudience(directory, request.Audience),
                         StartTimeout =
@@ -157,13 +159,28 @@ internal static class ToolMethods
                             ? null
                             : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
                                 + "run. You can also pass \"tools\":[\"*\"] to offer all of them.",
-                        isCommand && !request.NoSandbox && SandboxStatus.UnavailableReason is { } reason
-                            ? $"No sandbox is available, so the server can read all of your files, including this peer's keys. {reason}"
-                            : null
+                        CreateWarning(isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null, registered.WorkingDirectoryProblem)
                     );
                 }
             ),
+            ApiMethod.Create(
+                async (Dto.BridgeStoreMcpLogin request, CancellationToken ct) =>
+                {
+                    var store = new ToolCommands.StoreMcpLogin(request.Url, request.Login.GetRawText());
+                    return new Dto.StoredLogin((await actors.AskAsync<ActorKeys.Tools, McpLoginStored>(store, cancellationToken: ct)).Servers);
+                }
+            ),
         ];
+
+    private static string? CreateWarning(string? sandboxProblem, string? directoryProblem)
+    {
+        string?[] warnings =
+        [
+            sandboxProblem is null ? null : $"No sandbox is available, so the server can read all of your files, including this peer's keys. {sandboxProblem}",
+            directoryProblem is null ? null : $"{directoryProblem} The server runs in the peer's working directory instead.",
+        ];
+        return string.Join(' ', warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
+    }
 
     /// <summary>Resolves the <c>audience</c> parameter of a registration. Returns null if it was omitted: tools ignore the default circle.</summary>
     public static Audience? ResolveAudience(IPeerDirectory directory, string? name) => name is null ? null : CircleMethods.ResolveAudience(directory, name);

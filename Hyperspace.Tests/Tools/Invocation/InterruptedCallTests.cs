@@ -113,7 +113,7 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
         };
         using var gate = seller.Tool.Close();
         using var disconnect = new CancellationTokenSource();
-        var call = calls.InvokeAsync(invoke, disconnect.Token);
+        var call = calls.InvokeAsync(invoke, onProgress: null, disconnect.Token);
         await gate.Reached;
         await disconnect.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Tools;
@@ -39,6 +41,9 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     // A peer that runs as root owns these secrets. /etc/default holds the settings of the peer's service.
     private static readonly string[] SystemSecrets = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/ssh", "/etc/ssl/private", "/etc/default"];
 
+    // The instances of a server share these download caches, so that a new buyer does not wait for another download.
+    private static readonly string[] PackageCaches = [".npm/_cacache", ".cache/uv"];
+
     // Sorted from the weakest access to the strongest.
     private enum Access
     {
@@ -68,8 +73,9 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     /// <param name="start">The start settings. The file name must be a full path.</param>
     /// <param name="key">The server's key, which names its private home directory.</param>
     /// <param name="settings">The grants, or null for a server that an older version registered.</param>
+    /// <param name="buyer">The buyer that the process serves, or null for the owner. Each buyer has a separate home directory.</param>
     /// <exception cref="IOException">A grant is invalid, or the private home directory cannot be created.</exception>
-    public void Wrap(ProcessStartInfo start, string key, SandboxSettings? settings)
+    public void Wrap(ProcessStartInfo start, string key, SandboxSettings? settings, McpBuyer? buyer = null)
     {
         // An older version had no grants, so the paths in the arguments stand in for them.
         settings ??= new SandboxSettings([], [.. start.ArgumentList.Where(argument => ValidateGrant(argument, Access.Write) is null)]);
@@ -78,13 +84,26 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             throw new IOException(problem);
         }
 
-        var (privateHome, home, current) = (Path.Combine(Data, HomesFolder, key), Resolve(Home), Environment.CurrentDirectory);
-        PrivateFiles.CreateDirectory(Path.GetDirectoryName(privateHome)!);
-        PrivateFiles.CreateDirectory(privateHome);
-        var mounts = GetMounts(start, settings, privateHome);
-        foreach (var path in mounts.Select(mount => mount.Path).Append(current))
+        // Strangers are unlimited in number, so their home directories exist only in memory.
+        var privateHome = buyer switch
         {
-            RemoveLinks(privateHome, home, path);
+            null => CreateFolder(key),
+            { IsTrusted: true } => CreateFolder($"{key}.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(buyer.Id)), 0, 16)}"),
+            _ => null,
+        };
+        var (home, current) = (Resolve(Home), start.WorkingDirectory.Length > 0 ? Resolve(start.WorkingDirectory) : Environment.CurrentDirectory);
+        var mounts = GetMounts(start, settings, privateHome);
+        foreach (var cache in PackageCaches.Select(name => Path.Combine(home, name)))
+        {
+            if (mounts.FindLast(mount => FilePaths.IsInside(mount.Path, cache) || FilePaths.IsInside(cache, mount.Path))?.Access == Access.Private)
+            {
+                mounts.Add(new Mount(cache, CreateFolder($"{key}.{Path.GetFileName(cache)}"), Access.Write));
+            }
+        }
+
+        if (privateHome is not null)
+        {
+            mounts.Select(mount => mount.Path).Append(current).ToList().ForEach(path => RemoveLinks(privateHome, home, path));
         }
 
         start.Environment["HOME"] = Home;
@@ -103,6 +122,7 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             Access.Hidden => File.Exists(mount.Path) ? ["--ro-bind", "/dev/null", mount.Path] : ["--tmpfs", mount.Path],
             Access.Link => ["--symlink", mount.Source, mount.Path],
             Access.Read => ["--ro-bind", mount.Source, mount.Path],
+            Access.Private when mount.Source.Length == 0 => ["--tmpfs", mount.Path],
             _ => ["--bind", mount.Source, mount.Path],
         };
 
@@ -118,6 +138,14 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
                 File.Delete(path);
             }
         }
+    }
+
+    private string CreateFolder(string name)
+    {
+        var homes = Path.Combine(Data, HomesFolder);
+        PrivateFiles.CreateDirectory(homes);
+        PrivateFiles.CreateDirectory(Path.Combine(homes, name));
+        return Path.Combine(homes, name);
     }
 
     private string? ValidateGrant(string path, Access access)
@@ -136,13 +164,13 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             : null;
     }
 
-    private List<Mount> GetMounts(ProcessStartInfo start, SandboxSettings settings, string privateHome)
+    private List<Mount> GetMounts(ProcessStartInfo start, SandboxSettings settings, string? privateHome)
     {
         var (data, home) = (Data, Resolve(Home));
         string[] tooBroad = [data, home, Resolve(Path.GetTempPath()), Temp];
-        List<string> writable = [privateHome, .. settings.AllowWrite.Select(Resolve)];
+        List<string> writable = [Path.Combine(data, HomesFolder), .. settings.AllowWrite.Select(Resolve)];
         var program = ProgramFiles
-            .Find(start.FileName, start.ArgumentList, writable)
+            .Find(start.FileName, start.ArgumentList, writable, start.WorkingDirectory)
             .Where(path => Resolve(path) is var real && !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder)));
 
         // A path that leads through a writable folder is not mounted, because the server could have replaced a part of it with a link to a secret.
@@ -168,7 +196,7 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             var visible = above == Access.Private ? Access.Hidden : above;
             if (mount.Access == Access.Hidden ? visible >= Access.Read : mount.Access > visible)
             {
-                mounts.Add(mount.Access == Access.Private ? mount with { Source = privateHome } : mount);
+                mounts.Add(mount.Access == Access.Private ? mount with { Source = privateHome ?? "" } : mount);
             }
         }
 

@@ -13,7 +13,7 @@ internal static class ProgramFiles
 
     // An installation prefix such as ~/.local or ~/.cargo also holds data and credentials, so only these entries are used.
     private static readonly string[] PrefixEntries = ["bin", "shims", "lib", "lib64", "libexec", "ssl", "pyvenv.cfg", "pyenv.d", "version", "versions"];
-    private static readonly string[] ScriptExtensions = [".js", ".mjs", ".cjs", ".ts", ".py", ".rb", ".php", ".sh", ".dll", ".jar"];
+    private static readonly string[] ScriptExtensions = [".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".rb", ".php", ".sh", ".dll", ".jar"];
     private static readonly string[] ProjectFiles = ["package.json", "pyproject.toml"];
 
     /// <summary>Returns the full path of a command's executable file, or null if there is none. A command without a slash is searched on the PATH.</summary>
@@ -31,12 +31,13 @@ internal static class ProgramFiles
     /// <param name="executable">The full path of the executable.</param>
     /// <param name="arguments">The command's arguments. The first one that names a script file is treated as the program.</param>
     /// <param name="writable">The real paths that the server can change. Links and shebang lines in them are never followed.</param>
-    public static IEnumerable<string> Find(string executable, IEnumerable<string> arguments, IReadOnlyList<string> writable)
+    /// <param name="directory">The command's working directory, or an empty string for this process's.</param>
+    public static IEnumerable<string> Find(string executable, IEnumerable<string> arguments, IReadOnlyList<string> writable, string directory = "")
     {
         // A server that deletes its script must not turn a later argument into the program.
         var script = arguments
             .Where(argument => ScriptExtensions.Contains(Path.GetExtension(argument)))
-            .Select(Path.GetFullPath)
+            .Select(argument => Path.GetFullPath(Path.Combine(directory, argument)))
             .FirstOrDefault(file => File.Exists(file) || IsWritable(file, writable));
         string?[] programs = [executable, IsWritable(executable, writable) ? null : FindInterpreter(executable), script];
         return programs

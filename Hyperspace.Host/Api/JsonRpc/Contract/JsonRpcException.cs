@@ -54,6 +54,7 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
         ErrorCodes.NotImplemented,
         ErrorCodes.DailyLimitExceeded,
         ErrorCodes.StrangerQuotaExceeded,
+        ErrorCodes.LoginRequired,
     ];
 
     public int Code { get; } = code;

@@ -1,0 +1,26 @@
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Selects the receiver of the progress that a tool reports during <c>tool.invoke</c>.</summary>
+internal static class ToolProgressObserver
+{
+    private static readonly AsyncLocal<Action<ToolProgress>?> InProcess = new();
+
+    /// <summary>Runs an operation, and passes the progress of its in-process <c>tool.invoke</c> calls to a callback.</summary>
+    public static async Task<T> ObserveAsync<T>(Action<ToolProgress> onProgress, Func<Task<T>> operation)
+    {
+        InProcess.Value = onProgress;
+        return await operation();
+    }
+
+    /// <summary>Returns the receiver of a call's progress, or null if the caller wants none.</summary>
+    /// <exception cref="JsonRpcException">The caller requested notifications on a connection that cannot carry them.</exception>
+    public static Action<ToolProgress>? Find(string? progressId, INotificationSink? client) =>
+        progressId is null ? InProcess.Value
+        : client is null ? throw JsonRpcException.BadParams("'progressId' requires the WebSocket (/ws) or an NDJSON response. The tool was not called.")
+        : progress => client.TryNotify(new Dto.InvocationProgress(progressId, progress.Progress, progress.Total, progress.Message));
+}
