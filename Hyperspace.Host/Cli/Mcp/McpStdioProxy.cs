@@ -188,7 +188,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
             var progress = new JsonObject
             {
                 ["progressToken"] = progressToken.DeepClone(),
-                ["progress"] = count / (count + 1.0),
+                ["progress"] = Endpoints.Mcp.CallProgress.MinProgress * (count / (count + 1.0)),
                 ["message"] = "The Hyperspace peer is starting.",
             };
             await NotifyAsync("notifications/progress", progress);

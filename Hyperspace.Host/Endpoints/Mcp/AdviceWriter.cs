@@ -121,6 +121,11 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         var items = about.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList();
         var above = about.FindAll(lesson => _writtenIds.Contains(lesson.Item.Id) && lesson.WarnsAbout(tool.Id));
         List<string> lines = [$"{tool.Name} ({PinnedTool.FormatPrice(tool)}) [{source}]", $"tool: {tool.Id}", description, schema];
+        if (NetworkToolAnnotations.Format(tool, caller.Directory.IsStrangerTool(tool.Id)) is { } hints)
+        {
+            lines.Add(hints);
+        }
+
         lines.AddRange(items.Select(LessonText.Format));
         if (above.Count > 0)
         {

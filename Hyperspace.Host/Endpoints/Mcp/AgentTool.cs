@@ -71,15 +71,16 @@ internal abstract class AgentTool : McpServerTool
         CallToolResult result;
         try
         {
-            var call = tracksCancellation
-                ? requests.RunAsync(
-                    new(Caller.RunId, request.JsonRpcRequest.Id.ToString(), signature, run),
-                    canceled,
-                    token => execute(run, parameters, IsResumable ? token : CancellationToken.None),
-                    cancellationToken
-                )
-                : execute(run, parameters, cancellationToken);
-            result = await CallProgress.ReportUntilCompleteAsync(request, call, ct => GetProgressMessageAsync(run, ct), cancellationToken);
+            Task<CallToolResult> StartAsync() =>
+                tracksCancellation
+                    ? requests.RunAsync(
+                        new(Caller.RunId, request.JsonRpcRequest.Id.ToString(), signature, run),
+                        canceled,
+                        token => execute(run, parameters, IsResumable ? token : CancellationToken.None),
+                        cancellationToken
+                    )
+                    : execute(run, parameters, cancellationToken);
+            result = await CallProgress.ReportUntilCompleteAsync(request, StartAsync, ct => GetProgressMessageAsync(run, ct), cancellationToken);
         }
         catch (HyperspaceException e)
         {

@@ -1,4 +1,7 @@
+using System.Threading.Channels;
 using Hyperspace.Client;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.Methods;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
@@ -8,34 +11,52 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <summary>Sends progress notifications to MCP clients that supply a progress token.</summary>
 internal static class CallProgress
 {
+    /// <summary>The lower bound of the reported values. Smaller values are reserved for the time before the peer has started.</summary>
+    public const float MinProgress = 0.0001f;
+
+    // An infinite value cannot be written as JSON.
+    private const float MaxProgress = 1e30f;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
 
-    /// <summary>Waits for a call's result and sends a progress notification every three seconds until then.</summary>
+    /// <summary>
+    /// Runs a call and forwards the progress that a network tool reports. While the tool reports nothing, sends a heartbeat every three seconds, because
+    /// clients extend their timeout with each notification.
+    /// </summary>
     /// <param name="request">The MCP request.</param>
-    /// <param name="call">The task that produces the call's result.</param>
-    /// <param name="getMessage">A function that returns the current progress message.</param>
+    /// <param name="execute">A function that starts the call.</param>
+    /// <param name="getMessage">A function that returns the message of a heartbeat.</param>
     /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
     public static async Task<CallToolResult> ReportUntilCompleteAsync(
         RequestContext<CallToolRequestParams> request,
-        Task<CallToolResult> call,
+        Func<Task<CallToolResult>> execute,
         Func<CancellationToken, Task<string>> getMessage,
         CancellationToken cancellationToken
     )
     {
         if (request.Params?.ProgressToken is not { } token)
         {
-            return await call;
+            return await execute();
         }
 
-        for (var seconds = Interval.TotalSeconds; await Task.WhenAny(call, Task.Delay(Interval, cancellationToken)) != call; seconds += Interval.TotalSeconds)
+        var reports = Channel.CreateBounded<ToolProgress>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+        var call = ToolProgressObserver.ObserveAsync(progress => reports.Writer.TryWrite(progress), execute);
+        var (report, last, sent) = (reports.Reader.WaitToReadAsync(CancellationToken.None).AsTask(), (ToolProgress?)null, MinProgress);
+        while (await Task.WhenAny(call, report, Task.Delay(Interval, cancellationToken)) != call && !cancellationToken.IsCancellationRequested)
         {
-            if (cancellationToken.IsCancellationRequested)
+            if (report.IsCompleted)
             {
-                break;
+                last = await reports.Reader.ReadAsync(CancellationToken.None);
+                report = reports.Reader.WaitToReadAsync(CancellationToken.None).AsTask();
             }
 
-            // The duration is unknown, so report the elapsed seconds without a total.
-            var value = new ProgressNotificationValue { Progress = (float)seconds, Message = await TryGetMessageAsync(getMessage, cancellationToken) };
+            // Progress must increase, so a heartbeat adds the smallest possible step and stays below the tool's next value.
+            sent = Math.Max(MathF.BitIncrement(sent), (float)Math.Min(last?.Progress ?? 0, MaxProgress));
+            var value = new ProgressNotificationValue
+            {
+                Progress = sent,
+                Total = last?.Total is { } total ? (float)Math.Min(total, MaxProgress) : null,
+                Message = last?.Message ?? await TryGetMessageAsync(getMessage, cancellationToken),
+            };
             await request.Server.NotifyProgressAsync(token, value, cancellationToken: cancellationToken);
         }
 

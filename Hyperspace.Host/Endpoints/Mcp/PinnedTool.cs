@@ -75,7 +75,7 @@ internal sealed partial class PinnedTool : AgentTool
             Name = name[..Math.Min(name.Length, MaxNameLength)],
             Description = $"{description} ({FormatPrice(tool)})",
             InputSchema = JsonSerializer.SerializeToElement(McpSchemaSimplifier.ToCompatibleSchema(schema)),
-            Annotations = new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true },
+            Annotations = NetworkToolAnnotations.ForPinnedTool(tool, isStranger),
         };
     }
 

@@ -1,0 +1,43 @@
+using ModelContextProtocol.Protocol;
+using Tool = Hyperspace.Client.Api.Tool;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>Presents the annotations of a network tool to MCP clients and models.</summary>
+internal static class NetworkToolAnnotations
+{
+    /// <summary>
+    /// Returns the annotations of a pinned tool. Clients skip their confirmation for read-only tools, so a stranger's claims are ignored, and a tool that
+    /// costs money is neither read-only nor idempotent.
+    /// </summary>
+    public static ToolAnnotations ForPinnedTool(Tool tool, bool isStranger) =>
+        isStranger || tool.Annotations is not { } declared
+            ? new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true }
+            : new ToolAnnotations
+            {
+                Title = declared.Title,
+                ReadOnlyHint = declared.ReadOnlyHint == true && tool.Price == 0,
+                DestructiveHint = declared.ReadOnlyHint != true && declared.DestructiveHint != false,
+                IdempotentHint = tool.Price == 0 ? declared.IdempotentHint : false,
+                OpenWorldHint = declared.OpenWorldHint,
+            };
+
+    /// <summary>Returns the line that lists a tool's hints in a search result, or null if the tool declares none.</summary>
+    public static string? Format(Tool tool, bool isStranger)
+    {
+        var declared = tool.Annotations;
+        string?[] hints =
+        [
+            Name(declared?.ReadOnlyHint, "read-only", "writes"),
+            declared?.ReadOnlyHint == true ? null : Name(declared?.DestructiveHint, "destructive", "not destructive"),
+            Name(declared?.IdempotentHint, "idempotent", null),
+            Name(declared?.OpenWorldHint, "uses external systems", null),
+        ];
+        return string.Join(", ", hints.OfType<string>()) is { Length: > 0 } list ? $"hints{(isStranger ? " (untrusted)" : "")}: {list}" : null;
+
+        static string? Name(bool? hint, string ifTrue, string? ifFalse) =>
+            hint is null ? null
+            : hint.Value ? ifTrue
+            : ifFalse;
+    }
+}
