@@ -8,10 +8,13 @@ internal static class Cli
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
-    public static Process Start(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments)
+    public static Process Start(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments) => StartIn("", environment, arguments);
+
+    public static Process StartIn(string directory, IReadOnlyDictionary<string, string>? environment, IEnumerable<string> arguments)
     {
         var start = new ProcessStartInfo("dotnet")
         {
+            WorkingDirectory = directory,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             RedirectStandardInput = true,

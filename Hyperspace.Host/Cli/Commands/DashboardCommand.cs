@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.ComponentModel;
-using System.Diagnostics;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -25,34 +23,11 @@ internal static class DashboardCommand
             {
                 var url = link!["url"]!.GetValue<string>();
                 Console.Out.WriteLine(url);
-                var isOpen = !parsed.GetValue(noOpen) && HasDesktop && TryOpen(url);
+                var isOpen = !parsed.GetValue(noOpen) && Browser.TryOpen(url);
                 Console.Error.WriteLine(
                     isOpen ? "Opened in your browser." : "Open this link in a browser on this machine. The link works once and expires in two minutes."
                 );
             }
         );
-    }
-
-    private static bool HasDesktop =>
-        OperatingSystem.IsWindows()
-        || OperatingSystem.IsMacOS()
-        || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("DISPLAY"))
-        || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("WAYLAND_DISPLAY"));
-
-    /// <summary>Opens a URL in the default browser. Returns false if no program is available to open it.</summary>
-    private static bool TryOpen(string url)
-    {
-        var opener = OperatingSystem.IsWindows()
-            ? new ProcessStartInfo(url) { UseShellExecute = true }
-            : new ProcessStartInfo(OperatingSystem.IsMacOS() ? "open" : "xdg-open", [url]) { RedirectStandardOutput = true, RedirectStandardError = true };
-        try
-        {
-            using var started = System.Diagnostics.Process.Start(opener);
-            return true;
-        }
-        catch (Win32Exception)
-        {
-            return false;
-        }
     }
 }

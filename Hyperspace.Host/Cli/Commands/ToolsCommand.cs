@@ -21,7 +21,15 @@ internal static class ToolsCommand
 
     private static Command Tools()
     {
-        var tools = new Command("tools", "List and manage the tools that this peer offers.") { List(), Add(), Price(), Remove(), Import() };
+        var tools = new Command("tools", "List and manage the tools that this peer offers.")
+        {
+            List(),
+            Add(),
+            Price(),
+            Remove(),
+            ToolsImportCommand.Create(),
+            ToolsLoginCommand.Create(),
+        };
         return tools.WithApiCall(ListToolsAsync, PrintList);
     }
 
@@ -98,7 +106,7 @@ internal static class ToolsCommand
         );
     }
 
-    private static void PrintOffered(JsonNode? toolId, string? price, string? audience)
+    internal static void PrintOffered(JsonNode? toolId, string? price, string? audience)
     {
         var terms = ParseAmount(price ?? "0").GetValue<decimal>() == 0 ? "free of charge" : $"for {price} USDC";
         Console.Out.WriteLine($"Offered as {toolId} {terms}{(audience is null ? "" : $" (audience: {audience})")}.");
@@ -131,115 +139,6 @@ internal static class ToolsCommand
             (parsed, client, ct) => client.CallAsync("tool.unregister", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
             result => Console.Out.WriteLine($"Removed {result!["toolId"]}.")
         );
-    }
-
-    private static Command Import()
-    {
-        var server = new Argument<string[]>("SERVER")
-        {
-            Description =
-                "The MCP server's URL, or the command that starts the server. "
-                + "Put -- before a command, as in: -- npx -y @modelcontextprotocol/server-everything.",
-            Arity = ArgumentArity.OneOrMore,
-        };
-        var tool = new Option<string[]>("--tool")
-        {
-            Description =
-                "The name of one of the MCP server's tools to offer to other peers. Can be repeated. "
-                + "'*' offers all tools, including tools that write or delete data. Omit this option to list the available tools.",
-            DefaultValueFactory = _ => [],
-        };
-        var environment = CreateKeyValueOption("--env", '=', "An environment variable for the server command, such as TOKEN=…. Can be repeated.");
-        var header = CreateKeyValueOption(
-            "--header",
-            ':',
-            "A header to send with each request to the server's URL, such as 'Authorization: Bearer …'. Can be repeated."
-        );
-        var stateless = new Option<bool>("--stateless")
-        {
-            Description =
-                "Declare that the MCP server keeps no state between calls. "
-                + "Each follower process in this peer's cluster can then run its own instance of the server.",
-        };
-        var allowRead = CreateGrantOption("--allow-read", "Let the server command read a file or folder in its sandbox. Can be repeated.");
-        var allowWrite = CreateGrantOption("--allow-write", "Let the server command read and write a file or folder in its sandbox. Can be repeated.");
-        var noSandbox = new Option<bool>("--no-sandbox")
-        {
-            Description = "Run the server command without a sandbox. The server can then read all of your files, including the peer's keys.",
-        };
-        var (price, tags, audience) = (CreatePriceOption(), CreateCapabilityOption(), CreateAudienceOption());
-        return new Command("import", "Offer tools from an MCP server. Importing the same server again replaces the tools that you selected before.")
-        {
-            server,
-            tool,
-            environment,
-            header,
-            stateless,
-            allowRead,
-            allowWrite,
-            noSandbox,
-            price,
-            tags,
-            audience,
-        }.WithApiCall(
-            (parsed, client, ct) =>
-            {
-                var serverArguments = parsed.GetValue(server)!;
-                var isUrl =
-                    serverArguments[0].StartsWith("http://", StringComparison.OrdinalIgnoreCase)
-                    || serverArguments[0].StartsWith("https://", StringComparison.OrdinalIgnoreCase);
-                return client.CallAsync(
-                    "bridge.registerMCPServer",
-                    new JsonObject
-                    {
-                        ["url"] = isUrl ? serverArguments[0] : $"stdio://{serverArguments[0]}",
-                        ["args"] = ToJsonArray(serverArguments[1..]),
-                        ["env"] = ParseKeyValues(parsed.GetValue(environment)!, '='),
-                        ["headers"] = ParseKeyValues(parsed.GetValue(header)!, ':'),
-                        ["tools"] = ToJsonArray(parsed.GetValue(tool)!),
-                        ["stateless"] = parsed.GetValue(stateless),
-                        ["allowRead"] = ToJsonArray(parsed.GetValue(allowRead)!.Select(path => path.FullName)),
-                        ["allowWrite"] = ToJsonArray(parsed.GetValue(allowWrite)!.Select(path => path.FullName)),
-                        ["noSandbox"] = parsed.GetValue(noSandbox),
-                        ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
-                        ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
-                        ["audience"] = parsed.GetValue(audience),
-                    },
-                    ct
-                );
-            },
-            (parsed, result) => PrintImported(result, parsed.GetValue(price), parsed.GetValue(audience)),
-            progressMessage: "Starting the MCP server (npx and uvx download it on first use)"
-        );
-    }
-
-    private static void PrintImported(JsonNode? result, string? price, string? audience)
-    {
-        if (result!["available"] is JsonArray available)
-        {
-            Console.Out.WriteLine("No tools are offered yet. Use --tool to select the tools that other peers may call:");
-            available.ToList().ForEach(name => Console.Out.WriteLine($"  {Print.EscapeLine(name!.GetValue<string>())}"));
-        }
-
-        foreach (var id in result["toolIds"]!.AsArray())
-        {
-            PrintOffered(id, price, audience);
-        }
-
-        foreach (var withdrawn in result["withdrawn"]!.AsArray())
-        {
-            Console.Out.WriteLine($"Removed {withdrawn}. To keep offering this tool, import the server again and name the tool with --tool.");
-        }
-
-        foreach (var skipped in result["skipped"]!.AsArray())
-        {
-            Console.Error.WriteLine(Print.EscapeLine(skipped!.GetValue<string>()));
-        }
-
-        if (result["warning"] is { } warning)
-        {
-            Console.Error.WriteLine($"Warning: {Print.EscapeLine(warning.GetValue<string>())}");
-        }
     }
 
     private static Command Income()
@@ -291,31 +190,23 @@ internal static class ToolsCommand
 
     private static Argument<string> CreateNameArgument() => new("NAME") { Description = ApiHelp.For<ToolUnregister>(nameof(ToolUnregister.Name)) };
 
-    private static Option<string> CreatePriceOption()
+    internal static Option<string> CreatePriceOption()
     {
         var price = new Option<string>("--price") { Description = "The price per call, in USDC. Without this option, a new tool is free." };
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         return price;
     }
 
-    private static Option<string?> CreateAudienceOption() =>
+    internal static Option<string?> CreateAudienceOption() =>
         new("--audience")
         {
             Description = "The peers that can find and call the tool: public, private or a circle's name (default: public, or the replaced tool's audience).",
         };
 
-    private static Option<string[]> CreateCapabilityOption() =>
+    internal static Option<string[]> CreateCapabilityOption() =>
         new("--capability") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
 
-    private static Option<FileSystemInfo[]> CreateGrantOption(string name, string description) =>
-        new(name)
-        {
-            Description = description,
-            HelpName = "PATH",
-            DefaultValueFactory = _ => [],
-        };
-
-    private static Option<string[]> CreateKeyValueOption(string name, char separator, string description)
+    internal static Option<string[]> CreateKeyValueOption(string name, char separator, string description)
     {
         var option = new Option<string[]>(name) { Description = description, DefaultValueFactory = _ => [] };
         option.Validators.Add(r =>
@@ -329,11 +220,11 @@ internal static class ToolsCommand
         return option;
     }
 
-    private static JsonNode ParseAmount(string? text) => decimal.Parse(text!, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture);
+    internal static JsonNode ParseAmount(string? text) => decimal.Parse(text!, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture);
 
-    private static JsonArray ToJsonArray(IEnumerable<string> values) => [.. values.Select(text => (JsonNode?)text)];
+    internal static JsonArray ToJsonArray(IEnumerable<string> values) => [.. values.Select(text => (JsonNode?)text)];
 
-    private static JsonObject? ParseKeyValues(IReadOnlyCollection<string> values, char separator) =>
+    internal static JsonObject? ParseKeyValues(IReadOnlyCollection<string> values, char separator) =>
         values.Count == 0
             ? null
             : new JsonObject(

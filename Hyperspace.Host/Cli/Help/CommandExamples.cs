@@ -45,6 +45,8 @@ internal static class CommandExamples
         "tools price translate 0.005",
         "tools remove translate",
         "tools import --tool get_current_time -- uvx mcp-server-time",
+        "tools import --from claude",
+        "tools login https://mcp.example.com/mcp",
         "matrix search 'review a pull request' --type agent",
         "matrix feedback CAPABILITY_ID 'review a pull request' up",
         "matrix register skill code-review 'Review C# pull requests' --tag csharp",

@@ -185,7 +185,7 @@ internal abstract class ConfigurationEditor
     protected int GetLineEnd(int offset) => Source.IndexOf('\n', offset) is >= 0 and var found ? found + 1 : Source.Length;
 
     protected CommandException Invalid(string reason) =>
-        new($"Cannot edit {_file}: {reason.TrimEnd('.')}. Nothing was written. Correct the file, then run the command again.");
+        new($"Cannot use {_file}: {reason.TrimEnd('.')}. Nothing was written. Correct the file, then run the command again.");
 
     private ConfigurationNode? Find(string[] path) => path.Aggregate<string, ConfigurationNode?>(Root, (node, name) => node?.Find(name));
 

@@ -1,0 +1,156 @@
+using System.CommandLine;
+using System.Net;
+using System.Text.Json.Nodes;
+using System.Web;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using ModelContextProtocol.Authentication;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace tools login</c> command, which logs in to a remote MCP server in a browser and passes the tokens to the peer.</summary>
+internal static class ToolsLoginCommand
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
+
+    public static Command Create()
+    {
+        var url = new Argument<string>("URL") { Description = "The MCP server's URL." };
+        var clientId = new Option<string?>("--client-id") { Description = "The ID of a registered OAuth client (default: register a new client)." };
+        var clientSecret = new Option<string?>("--client-secret") { Description = "The secret of the registered OAuth client, if it has one." };
+        var port = new Option<ushort>("--callback-port")
+        {
+            Description = "The port of the redirect URI, http://127.0.0.1:PORT/callback (default: any free port).",
+        };
+        var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
+        return new Command("login", "Log in to a remote MCP server that uses OAuth.") { url, clientId, clientSecret, port, noOpen }.WithHandler(
+            async (parsed, ct) =>
+            {
+                using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
+                var settings = new LoginSettings(parsed.GetValue(clientId), parsed.GetValue(clientSecret), parsed.GetValue(port));
+                if (settings is { ClientId: null, ClientSecret: not null })
+                {
+                    throw CommandException.Usage("--client-secret requires --client-id.");
+                }
+
+                var result = await LogInAsync(client, parsed.GetValue(url)!, settings, link => ShowLink(link, open: !parsed.GetValue(noOpen)), ct);
+                await Console.Out.WriteLineAsync(
+                    parsed.GetValue(CommonOptions.Json) ? result.ToJsonString(JsonText.Plain)
+                    : result["servers"] is JsonArray { Count: > 0 } servers ? $"Logged in. Reconnecting {string.Join(", ", servers)}."
+                    : "Logged in. Import the server's tools with 'hyperspace tools import'."
+                );
+                return 0;
+            }
+        );
+    }
+
+    /// <summary>Prints the link to a login page, and optionally opens it.</summary>
+    public static void ShowLink(Uri link, bool open)
+    {
+        var advice =
+            open && Browser.TryOpen(link.AbsoluteUri) ? "Log in with the page that opened in your browser" : "Open this link in a browser on this machine";
+        Console.Error.WriteLine($"{advice}:{Environment.NewLine}{link.AbsoluteUri}");
+    }
+
+    /// <summary>Logs in to a server and stores the login on the peer. Returns the result of <c>bridge.storeMCPLogin</c>.</summary>
+    /// <exception cref="CommandException">The login failed or timed out.</exception>
+    public static async Task<JsonNode> LogInAsync(
+        ApiClient client,
+        string url,
+        LoginSettings settings,
+        Action<Uri> showLink,
+        CancellationToken cancellationToken
+    )
+    {
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var server))
+        {
+            throw CommandException.Usage("Invalid server URL: expected https://….");
+        }
+
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(Timeout);
+        var redirected = new TaskCompletionSource<AuthorizationResult?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        string? state = null;
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, settings.Port));
+        builder.Services.AddSingleton<IHostLifetime, LoginLifetime>();
+        await using var listener = builder.Build();
+        listener.Run(context => ServeRedirectAsync(context, state, redirected));
+        try
+        {
+            await listener.StartAsync(deadline.Token);
+            var options = new ClientOAuthOptions
+            {
+                RedirectUri = new Uri($"{listener.Urls.Single()}/callback"),
+                ClientId = settings.ClientId,
+                ClientSecret = settings.ClientSecret,
+                DynamicClientRegistration = new DynamicClientRegistrationOptions { ClientName = "Hyperspace" },
+                AuthorizationCallbackHandler = (context, token) =>
+                {
+                    state = HttpUtility.ParseQueryString(context.AuthorizationUri.Query)["state"];
+                    showLink(context.AuthorizationUri);
+                    return redirected.Task.WaitAsync(token);
+                },
+            };
+            var login = StrictJson.ParseNode(await McpAuthorization.LogInAsync(server, options, deadline.Token));
+            return (await client.CallAsync("bridge.storeMCPLogin", new JsonObject { ["url"] = url, ["login"] = login }, cancellationToken))!;
+        }
+        catch (IOException e)
+        {
+            var advice = state is null ? " If the server needs a registered client, pass --client-id. If it uses an API key, import it with --header." : "";
+            throw new CommandException($"The login failed: {e.Message.TrimEnd('.')}.{advice}", ErrorCodes.LoginRequired);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CommandException($"The login was not completed within {Timeout.TotalMinutes:0} minutes. Run the command again.", ErrorCodes.Timeout);
+        }
+    }
+
+    // Any web page can reach this port, so a request with the wrong state must not end the login.
+    private static async Task ServeRedirectAsync(HttpContext context, string? state, TaskCompletionSource<AuthorizationResult?> redirected)
+    {
+        var query = context.Request.Query;
+        var (isExpected, error) = (state is not null && query["state"] == state, (string?)query["error"]);
+        context.Response.StatusCode = isExpected ? StatusCodes.Status200OK : StatusCodes.Status400BadRequest;
+        context.Response.ContentType = "text/plain";
+        await context.Response.WriteAsync(isExpected ? "You can close this page and return to the terminal." : "This link belongs to another login.");
+        await context.Response.CompleteAsync();
+        if (isExpected && error is not null)
+        {
+            redirected.TrySetException(new IOException($"The authorization server returned '{error}'. {query["error_description"]}".TrimEnd()));
+        }
+        else if (isExpected)
+        {
+            redirected.TrySetResult(
+                new AuthorizationResult
+                {
+                    Code = query["code"],
+                    State = state,
+                    Iss = query["iss"],
+                }
+            );
+        }
+    }
+
+    // The default lifetime would take over Ctrl+C from the command.
+    private sealed class LoginLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    /// <summary>The settings of a login.</summary>
+    /// <param name="ClientId">The ID of a registered client, or null to register one.</param>
+    /// <param name="ClientSecret">The registered client's secret, or null if it has none.</param>
+    /// <param name="Port">The port of the redirect URI, or 0 for any free port.</param>
+    internal sealed record LoginSettings(string? ClientId = null, string? ClientSecret = null, int Port = 0);
+}

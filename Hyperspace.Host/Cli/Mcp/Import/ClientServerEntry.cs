@@ -1,0 +1,180 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Mcp.Import;
+
+/// <summary>Converts one server entry, in the format of any supported client, to a registration.</summary>
+/// <param name="entry">The entry. The conversion removes each setting that it uses.</param>
+/// <param name="variables">The values of the variables.</param>
+/// <param name="expands">Whether the client expands variables. Codex and Claude Desktop do not.</param>
+internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variables, bool expands)
+{
+    private static readonly string[] Transports = ["stdio", "local", "http", "streamable-http", "streamableHttp", "sse", "remote"];
+    private static readonly string[] ScriptExtensions = [".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".rb", ".php", ".sh", ".dll", ".jar"];
+
+    private readonly List<string> _missing = [];
+    private List<string> _serverVariables = [];
+
+    /// <summary>Converts the entry. A problem is returned in the result, so that it does not affect other servers.</summary>
+    /// <param name="name">The server's name.</param>
+    /// <param name="ownApi">The address of this peer's API.</param>
+    public ConfiguredServer Convert(string name, Uri ownApi)
+    {
+        var server = new ConfiguredServer(name);
+        if ((Take("disabled")?.GetValueKind() == JsonValueKind.True) | (Take("enabled")?.GetValueKind() == JsonValueKind.False))
+        {
+            return server with { SkipReason = "It is disabled in the configuration." };
+        }
+
+        try
+        {
+            var registration = entry.ContainsKey("command") ? ConvertCommand() : ConvertUrl();
+            if (name == "hyperspace" || IsOwnServer(registration, ownApi))
+            {
+                return server with { SkipReason = "It is Hyperspace's own server." };
+            }
+
+            if (Take("type", "transport")?.ToString() is { } type && !Transports.Contains(type))
+            {
+                _missing.Add($"The transport '{type}' is not supported. Use stdio, HTTP or SSE.");
+            }
+
+            registration["name"] = name;
+            registration["tools"] = ToArray(TakeList("enabled_tools", "includeTools") ?? ["*"]);
+            var excluded = TakeList("disabled_tools", "excludeTools", "disabledTools") ?? [];
+            return _missing.Count > 0
+                ? server with
+                {
+                    Error = string.Join(' ', _missing.Distinct()),
+                }
+                : server with
+                {
+                    Registration = registration,
+                    ExcludedTools = excluded,
+                    UnusedSettings = [.. entry.Select(setting => setting.Key)],
+                };
+        }
+        catch (CommandException e)
+        {
+            return server with { Error = e.Message };
+        }
+    }
+
+    private static bool IsOwnServer(JsonObject registration, Uri ownApi)
+    {
+        List<string> line = [$"{registration["url"]}", .. (registration["args"] as JsonArray ?? []).Select(argument => $"{argument}")];
+        var program = line.FindIndex(word => Path.GetFileName(word) is "hyperspace" or "hyperspace.exe" or "hyperspace.dll");
+        return (program >= 0 && line.Skip(program + 1).Contains("mcp"))
+            || (Uri.TryCreate(line[0], UriKind.Absolute, out var url) && url.IsLoopback && url.Port == ownApi.Port);
+    }
+
+    private static JsonArray ToArray(IEnumerable<string> values) => [.. values.Select(value => (JsonNode?)value)];
+
+    private JsonObject ConvertCommand()
+    {
+        var env = TakeMap("env", "environment");
+        foreach (var name in TakeList("env_vars") ?? [])
+        {
+            // Codex forwards these variables only if they are set.
+            if (variables.GetEnvironment(name) is { } value)
+            {
+                env.TryAdd(name, value);
+            }
+        }
+
+        if (Take("envFile") is { } file)
+        {
+            foreach (var (name, value) in ClientVariables.ReadEnvFile(ToFullPath(file)).Reverse())
+            {
+                env.TryAdd(name, value);
+            }
+        }
+
+        var cwd = Take("cwd") is { } directory ? ToFullPath(directory) : variables.Workspace;
+        _serverVariables = [.. env.Select(variable => variable.Key)];
+        List<string> line = [.. (entry["command"] is JsonArray ? TakeList("command")! : [$"{Take("command")}"]).Concat(TakeList("args") ?? []).Select(Expand)];
+        if (line is [] or ["", ..])
+        {
+            throw new CommandException("The command is empty.");
+        }
+
+        // The client ran the server without a sandbox. The paths in the entry show which files it needs.
+        var written = line.Skip(1).Where(argument => Path.IsPathFullyQualified(argument) || argument.Split('/')[0] is "." or "..");
+        var paths = written.Where(argument => !ScriptExtensions.Contains(Path.GetExtension(argument))).Select(argument => Path.GetFullPath(argument, cwd));
+        return new JsonObject
+        {
+            ["url"] = $"stdio://{line[0]}",
+            ["args"] = ToArray(line.Skip(1)),
+            ["cwd"] = cwd,
+            ["allowWrite"] = ToArray(paths.Where(Path.Exists).Distinct()),
+            ["allowRead"] = ToArray(env.Select(variable => $"{variable.Value}").Where(value => Path.IsPathFullyQualified(value) && File.Exists(value))),
+            ["env"] = env,
+        };
+    }
+
+    private JsonObject ConvertUrl()
+    {
+        var url = Take("url", "httpUrl", "serverUrl") ?? throw new CommandException("The entry has neither a command nor a URL.");
+        var headers = TakeMap("headers", "http_headers");
+        foreach (var (header, name) in TakeMap("env_http_headers"))
+        {
+            headers[header] = GetRequired($"{name}");
+        }
+
+        if (Take("bearer_token_env_var") is { } token)
+        {
+            headers["Authorization"] = $"Bearer {GetRequired($"{token}")}";
+        }
+
+        if (Take("headersHelper") is not null)
+        {
+            _missing.Add("headersHelper is not supported. Import the server's URL with --header.");
+        }
+
+        return new JsonObject { ["url"] = Expand($"{url}"), ["headers"] = headers };
+    }
+
+    private string GetRequired(string name)
+    {
+        var value = variables.GetEnvironment(name);
+        _missing.AddRange(value is null ? [ClientVariables.DescribeUnset(name)] : []);
+        return value ?? "";
+    }
+
+    private string ToFullPath(JsonNode path) => Path.Combine(variables.Workspace, Expand($"{path}"));
+
+    private string Expand(string text)
+    {
+        var expanded = expands ? variables.Expand(text, _serverVariables, _missing) : text;
+        return expanded.Contains('\0', StringComparison.Ordinal) ? throw new CommandException("A setting contains a NUL character. Remove it.")
+            : expanded.StartsWith("~/", StringComparison.Ordinal) ? variables.Home + expanded[1..]
+            : expanded;
+    }
+
+    private JsonNode? Take(params string[] names)
+    {
+        var name = Array.Find(names, entry.ContainsKey) ?? names[0];
+        var value = entry[name];
+        entry.Remove(name);
+        return value;
+    }
+
+    private List<string>? TakeList(params string[] names) =>
+        Take(names) switch
+        {
+            null => null,
+            JsonArray items when items.All(item => item is JsonValue) => [.. items.Select(item => $"{item}")],
+            _ => throw new CommandException($"Invalid '{names[0]}': expected a list of strings."),
+        };
+
+    private JsonObject TakeMap(params string[] names) =>
+        Take(names) switch
+        {
+            null => [],
+            JsonObject map when map.All(pair => pair.Value is null or JsonValue) => new(
+                map.Where(pair => pair.Value is not null).Select(pair => KeyValuePair.Create(pair.Key, (JsonNode?)Expand($"{pair.Value}")))
+            ),
+            _ => throw new CommandException($"Invalid '{names[0]}': expected an object of strings."),
+        };
+}
