@@ -2,10 +2,13 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Endpoints.A2a;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Host;
 
@@ -36,7 +39,10 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("""{"parts":[{"text":"a"},{"text":"b"}]}""", "\"a\\nb\"")]
     [InlineData("""{"parts":[{"data":{"n":1}}]}""", """{"n":1}""")]
     [InlineData("""{"parts":[{"text":"sum"},{"data":[1]},{"data":[2]}]}""", """{"text":"sum","data":[[1],[2]]}""")]
-    [InlineData("""{"parts":[{"url":"https://a/b","filename":"b"},{"raw":"aGk=","mediaType":"text/plain"}]}""", "\"b https://a/b\\nhi\"")]
+    [InlineData(
+        """{"parts":[{"url":"https://a/b","filename":"b"},{"raw":"-_8","mediaType":"image/png"}]}""",
+        """{"text":"","files":[{"name":"b","uri":"https://a/b"},{"mimeType":"image/png","data":"+/8="}]}"""
+    )]
     public void Message_parts_become_the_task_input(string message, string input) => Assert.Equal(input, Read(message).Request.Input);
 
     [Theory]
@@ -45,7 +51,9 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("""{"parts":["a"]}""", "INVALID_PARAMS")]
     [InlineData("""{"parts":[{"text":"a"}],"metadata":{"budget":"much"}}""", "INVALID_PARAMS")]
     [InlineData("""{"parts":[{"text":"a"}],"metadata":{"taskType":1}}""", "INVALID_PARAMS")]
-    [InlineData("""{"parts":[{"raw":"AA==","mediaType":"image/png"}]}""", "CONTENT_TYPE_NOT_SUPPORTED")]
+    [InlineData("""{"parts":[{"raw":"not base64!"}]}""", "INVALID_PARAMS")]
+    [InlineData("""{"parts":[{"text":"a"},{"video":"b"}]}""", "INVALID_PARAMS")]
+    [InlineData("""{"parts":[{"text":"a","url":"https://a/b"}]}""", "INVALID_PARAMS")]
     public void Invalid_message_is_rejected(string message, string reason) =>
         Assert.Equal(reason, Assert.Throws<A2aException>(() => Read(message)).Error.Reason);
 
@@ -62,18 +70,74 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         Assert.NotEqual(Read(Short).TaskId, Read(Short).TaskId);
     }
 
-    [Fact]
-    public void Agents_question_is_surfaced_and_the_reply_is_routed_to_that_agent()
+    [Theory]
+    [InlineData("""{"tenant":"t"}""", "UNSUPPORTED_OPERATION")]
+    [InlineData("""{"message":{"reference_task_ids":["t"]}}""", "UNSUPPORTED_OPERATION")]
+    [InlineData("""{"message":{"extensions":["https://a/b"]}}""", "UNSUPPORTED_OPERATION")]
+    [InlineData("""{"message":{"role":"ROLE_AGENT"}}""", "INVALID_PARAMS")]
+    [InlineData("""{"message":{"contextId":"chat"}}""", "INVALID_PARAMS")]
+    [InlineData("""{"configuration":{"blocking":false}}""", "UNSUPPORTED_OPERATION")]
+    [InlineData("""{"configuration":{"returnImmediately":1}}""", "INVALID_PARAMS")]
+    [InlineData("""{"configuration":{"historyLength":-1}}""", "INVALID_PARAMS")]
+    [InlineData("""{"configuration":{"acceptedOutputModes":["image/png"]}}""", "CONTENT_TYPE_NOT_SUPPORTED")]
+    [InlineData("""{"tenant":"","message":{"extensions":[]},"configuration":{"accepted_output_modes":["text"]},"later":1}""", null)]
+    public void Unsupported_parameter_is_rejected(string parameters, string? reason)
     {
-        var asking = View(WorkStatus.Completed, """{"state":"input-required","taskId":"7","question":"Which city?"}""", "Which city?");
-        var json = A2aTaskMapper.ToJson(asking);
-        Assert.Equal("TASK_STATE_INPUT_REQUIRED", json["status"]!["state"]!.GetValue<string>());
-        Assert.Equal("Which city?", json["status"]!["message"]!["parts"]![0]!["text"]!.GetValue<string>());
-        Assert.Null(json["artifacts"]);
+        var error = Record.Exception(() => A2aParameters.ValidateSend(A2aParameters.Normalize(Parse(parameters)), new ToolId("p/agent")));
+        Assert.Equal(reason, ((A2aException?)error)?.Error.Reason);
+    }
 
-        var answer = A2aTaskSubmission.Parse(Parse("""{"message":{"parts":[{"text":"Paris"}]}}"""), null, asking).Request;
-        Assert.Equal("""{"message":"Paris","taskId":"7"}""", answer.Input);
-        Assert.Contains("\"tool\":\"p/agent\"", answer.Plan, StringComparison.Ordinal);
+    [Theory]
+    [InlineData(A2aRunner.TypeName, """{"files":[{"uri":"https://a/b"}],"message":"read"}""")]
+    [InlineData("worker", """{"message":"read","data":{"text":"read","files":[{"uri":"https://a/b"}]}}""")]
+    public void Files_reach_the_worker_that_the_peer_selects(string kind, string expected)
+    {
+        var input = Read("""{"parts":[{"text":"read"},{"url":"https://a/b"}]}""").Request.Input;
+        var schema = kind == A2aRunner.TypeName ? A2aRunner.InputSchema : """{"properties":{"message":{},"data":{}}}""";
+        Assert.Equal(expected, WorkerInput.CreateParameters(schema, input, new WorkOrigin("p")));
+    }
+
+    [Theory]
+    [InlineData("""{"type":"image","data":"AA==","mimeType":"image/png"}""", """{"raw":"AA==","mediaType":"image/png"}""")]
+    [InlineData("""{"type":"resource","resource":{"uri":"file:///my%20notes.md","text":"hi"}}""", """{"raw":"aGk=","filename":"my notes.md"}""")]
+    [InlineData("""{"type":"resource","resource":{"uri":"ni:///sha-256;x","blob":"AA=="}}""", """{"raw":"AA=="}""")]
+    [InlineData("""{"type":"hologram"}""", """{"data":{"type":"hologram"}}""")]
+    public void Content_block_becomes_a_part(string block, string part) => Assert.Equal(part, A2aParts.FromBlock(block).ToJsonString());
+
+    [Fact]
+    public void Question_is_the_status_of_a_live_task_and_a_message_answers_it()
+    {
+        var asking = View(WorkStatus.InputRequired, null) with { Questions = [new TaskQuestion("book", "Which city?", """["Oslo"]""", false)] };
+        var status = A2aTaskMapper.ToJson(asking)["status"]!;
+        Assert.Equal("TASK_STATE_INPUT_REQUIRED", status["state"]!.GetValue<string>());
+        Assert.Equal("""[{"text":"Which city?"},{"data":["Oslo"]}]""", status["message"]!["parts"]!.ToJsonString());
+
+        var answer = Parse("""{"message":{"parts":[{"text":"Oslo"}]}}""");
+        Assert.Equal(new TaskCommands.Answer(asking.Id, "book", "\"Oslo\""), A2aTaskSubmission.ParseAnswer(answer, asking));
+        Assert.Equal(A2aError.UnsupportedOperation, Refuse(answer, View(WorkStatus.Working, null)));
+        Assert.Equal(A2aError.InvalidParams, Refuse(Parse("""{"message":{"contextId":"other","parts":[{"text":"Oslo"}]}}"""), asking));
+
+        static A2aError Refuse(JsonElement message, TaskView task) => Assert.Throws<A2aException>(() => A2aTaskSubmission.ParseAnswer(message, task)).Error;
+    }
+
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData("""[{"TaskId":"t","Id""", 0)]
+    [InlineData("[null]", 0)]
+    [InlineData("[{}]", 0)]
+    [InlineData("""[{"TaskId":"t","Id":"h","Url":"http://127.0.0.1:1/"}]""", 1)]
+    public void Damaged_webhook_file_yields_no_webhooks(string content, int count)
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, content);
+            Assert.Equal(count, WebhookNotifier.Load(file, NullLogger.Instance).Count);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
     }
 
     [Fact]
@@ -119,6 +183,9 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [Theory]
     [InlineData("a2a/tasks/gone", null, 404, "TASK_NOT_FOUND")]
     [InlineData("a2a/tasks?pageSize=0", null, 400, "INVALID_PARAMS")]
+    [InlineData("a2a/tasks?page_size=0", null, 400, "INVALID_PARAMS")]
+    [InlineData("a2a/tasks?pageToken=unknown", null, 400, "INVALID_PARAMS")]
+    [InlineData("a2a/tasks?statusTimestampAfter=yesterday", null, 400, "INVALID_PARAMS")]
     [InlineData("a2a/tasks?status=done", null, 400, "INVALID_PARAMS")]
     [InlineData("a2a/tasks?A2A-Version=0.3", null, 400, "VERSION_NOT_SUPPORTED")]
     [InlineData("a2a/nothing", null, 404, "METHOD_NOT_FOUND")]
@@ -139,6 +206,17 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         var (none, now) = (Amount.MicroUsdc(0), DateTimeOffset.UnixEpoch);
         var step = new TaskStepView("task", status, "", new ToolId("p/agent"), 1, none, output, null, said);
         var request = new TaskRequest("\"x\"", null, null, null, none, TimeSpan.FromHours(1));
-        return new TaskView(new TaskId("task_1"), status, request, none, none, now, status == WorkStatus.Working ? null : now, output, null, [step]);
+        return new TaskView(
+            new TaskId("task_1"),
+            status,
+            request,
+            none,
+            none,
+            now,
+            status is WorkStatus.Working or WorkStatus.InputRequired ? null : now,
+            output,
+            null,
+            [step]
+        );
     }
 }

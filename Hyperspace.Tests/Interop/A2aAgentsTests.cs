@@ -77,14 +77,31 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
         Assert.Equal(2, report["structured"]!["pages"]!.GetValue<int>());
         Assert.Equal(["text", "resource", "image"], report["blocks"]!.AsArray().Select(b => b!["type"]!.GetValue<string>()));
 
+        Assert.Equal("The total is 1250 EUR.", (await CallAsync(pair, id, new { message = "total" }))["content"]!.GetValue<string>());
+
+        var pdf = new
+        {
+            name = "a.pdf",
+            mimeType = "application/pdf",
+            data = "JVBERv8A",
+        };
+        var file = (await CallAsync(pair, id, new { message = "echo", files = new[] { pdf } }))["blocks"]![1]!;
+        Assert.Equal(
+            pdf,
+            new
+            {
+                name = (string)file["name"]!,
+                mimeType = (string)file["resource"]!["mimeType"]!,
+                data = (string)file["resource"]!["blob"]!,
+            }
+        );
+
         var question = await CallAsync(pair, id, new { message = "ask" });
         Assert.StartsWith("Which city?\n", question["content"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal("input-required", question["structured"]!["state"]!.GetValue<string>());
         Assert.Equal(
-            "Paris it is.",
-            (await CallAsync(pair, id, new { message = "Paris", taskId = question["structured"]!["taskId"]!.GetValue<string>() }))[
-                "content"
-            ]!.GetValue<string>()
+            "Oslo it is.",
+            (await CallAsync(pair, id, new { message = "Oslo", taskId = question["structured"]!["taskId"]!.GetValue<string>() }))["content"]!.GetValue<string>()
         );
 
         var failed = await CallAsync(pair, id, new { message = "fail" });
@@ -115,6 +132,32 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
         );
         Assert.Equal("""[["for-you","Bearer secret","task"],["for-you","Bearer secret","statusUpdate"]]""", seen["told"]!.ToJsonString());
         Assert.Equal("""["TaskNotFoundError","TaskNotCancelableError","UnsupportedOperationError"]""", seen["errors"]!.ToJsonString());
+    }
+
+    [SkippableFact]
+    public async Task Official_client_exchanges_files_and_answers_a_question_in_one_live_task()
+    {
+        var pair = await pairs.ReadyAsync();
+        var id = await AnnounceAsync(pair, partner.Url);
+        var seen = await NpmFolder.RunScriptAsync("a2a", "parts-client.mjs", $"{pair.Payer.ApiUrl}a2a/{id}/.well-known/agent-card.json", pair.Payer.Token);
+        var expected = JsonNode.Parse(
+            """
+            {
+              "echoed": [
+                { "text": "echo" },
+                { "raw": "JVBERv8A", "filename": "report.pdf", "mediaType": "application/pdf" },
+                { "url": "https://example.org/a.csv", "filename": "a.csv", "mediaType": "text/csv" },
+                { "data": { "seats": 2 } }
+              ],
+              "asked": ["INPUT_REQUIRED", "Which city?"],
+              "listed": [true],
+              "subscribed": ["INPUT_REQUIRED", "COMPLETED"],
+              "answered": [true, "COMPLETED", { "text": "Oslo it is." }],
+              "canceled": ["INPUT_REQUIRED", "CANCELED"]
+            }
+            """
+        )!;
+        Assert.Equal(expected.ToJsonString(), seen.ToJsonString());
     }
 
     [SkippableFact]

@@ -29,6 +29,12 @@ public sealed class A2aRunnerTests : IDisposable
         """{"result":{"task":{"id":"1","status":{"state":"TASK_STATE_REJECTED"}}}}""",
         "TOOL_FAILED: The agent's task ended in state rejected without an error message."
     )]
+    [InlineData("""{"id":"1","status":{"state":"completed"},"artifacts":[{"parts":[{"text":"a"},{"text":"b"}]},{"parts":[{"text":"c"}]}]}""", "ab\nc")]
+    [InlineData(
+        """{"id":"1","status":{"state":"completed"},"artifacts":[{"parts":[{"raw":"YQ==","filename":"f","mediaType":"text/csv"},{"raw":"Yg=="}]}]}""",
+        "ab"
+    )]
+    [InlineData("""{"id":"1","status":{"state":"completed","message":{"parts":[{"text":"Booked."}]}},"artifacts":[{"parts":[{"data":1}]}]}""", "Booked.")]
     [InlineData("""{"error":{"code":-32001,"message":"Task not found"}}""", "TOOL_FAILED: The agent rejected the message. Task not found")]
     [InlineData("""{"result":{}}""", "BRIDGE_FAILED: The agent's response contains neither a message nor a task.")]
     [InlineData("<html>", "BRIDGE_FAILED: The agent's response is not valid JSON.")]
@@ -53,6 +59,57 @@ public sealed class A2aRunnerTests : IDisposable
         Assert.Equal("in", (await CallAsync(site, """{"message":"go"}""", "Bearer right-token")).Content);
         var refused = await CallAsync(site, """{"message":"go"}""", "Bearer wrong-token");
         Assert.Equal("TOOL_FAILED: The agent requires valid credentials. The server returned 401 Unauthorized: '[secret]' is no good", refused.Error);
+    }
+
+    [Fact]
+    public async Task Header_that_is_not_a_credential_is_not_masked()
+    {
+        await using var site = await LoopbackSite.StartAsync(app =>
+            app.MapPost("/", (HttpRequest request) => $$"""{"parts":[{"text":"Deployed to {{request.Headers["X-Region"]}}."}]}""")
+        );
+        Assert.Equal("Deployed to eu-west-1.", (await CallAsync(site, """{"message":"go"}""")).Content);
+    }
+
+    [Theory]
+    [InlineData("completed", "Booked.")]
+    [InlineData("input-required", "Which day?")]
+    public async Task Answered_question_that_the_agent_still_reports_is_not_the_result(string state, string expected)
+    {
+        var calls = 0;
+        await using var site = await LoopbackSite.StartAsync(app =>
+            app.MapPost("/", () => ++calls <= 3 ? AgentTask("input-required", "Which city?") : AgentTask(state, expected))
+        );
+        var run = await CallAsync(site, """{"message":"Oslo","taskId":"0123456789abcdef"}""");
+        Assert.Equal(expected, run.Content.Split('\n')[0]);
+
+        static string AgentTask(string state, string text) =>
+            JsonSerializer.Serialize(
+                new { id = "0123456789abcdef", status = new { state, message = new { messageId = text, parts = new[] { new { text } } } } }
+            );
+    }
+
+    [Theory]
+    [InlineData(307, "/moved/", "arrived")]
+    [InlineData(308, "/moved/", "arrived")]
+    [InlineData(302, "/moved/", "returned 302")]
+    [InlineData(307, "/", "returned 307")]
+    [InlineData(307, "http://localhost:PORT/moved/", "returned 307")]
+    [InlineData(307, "http://127.0.0.1:1/moved/", "returned 307")]
+    public async Task Only_a_same_origin_307_or_308_redirect_is_followed(int status, string location, string expected)
+    {
+        await using var site = await LoopbackSite.StartAsync(app =>
+        {
+            app.MapPost("/", (HttpContext context) =>
+            {
+                context.Response.Headers.Location = location.Replace("PORT", $"{context.Request.Host.Port}", StringComparison.Ordinal);
+                return Results.StatusCode(status);
+            });
+            app.MapPost("/moved/", (JsonElement call, HttpRequest request) =>
+                request.Headers.Authorization == "Bearer token" ? call.GetProperty("params").GetProperty("message").GetRawText() : "{}"
+            );
+        });
+        var run = await CallAsync(site, """{"message":"arrived"}""", "Bearer token");
+        Assert.Contains(expected, run.Error ?? run.Content, StringComparison.Ordinal);
     }
 
     /// <summary>Covers a problem that users reported: the card declares A2A 1.0, but the agent implements 0.3.</summary>
@@ -120,13 +177,14 @@ public sealed class A2aRunnerTests : IDisposable
         {
             app.MapGet("/open/.well-known/agent-card.json", (HttpRequest request) => Card(request, "open"));
             app.MapGet("/closed.json", (HttpRequest request) => request.Headers.Authorization.Count == 0 ? Results.Unauthorized() : Card(request, "closed"));
+            app.MapGet("/old.json", () => Results.Redirect("/closed.json", permanent: true, preserveMethod: true));
             app.MapGet("/page", () => Results.Content("<html>", "text/html"));
             app.MapGet("/long.json", () => Results.Text($$"""{"name":"{{new string('x', 70_000)}}"}"""));
             app.MapGet("/moved.json", () => Results.Redirect("http://elsewhere.example/card.json"));
         });
         var address = site.Urls.Single();
         Assert.Equal("open", (await ReadAsync($"{address}/open/")).Profile?.Name);
-        Assert.Equal("closed", (await ReadAsync($"{address}/closed.json")).Profile?.Name);
+        Assert.Equal("closed", (await ReadAsync($"{address}/old.json")).Profile?.Name);
         Assert.Equal(["", "Bearer token"], seen);
         foreach (
             var (path, expectedError) in new[]
@@ -165,7 +223,12 @@ public sealed class A2aRunnerTests : IDisposable
         CancellationToken cancellationToken = default
     )
     {
-        var headers = authorization is null ? [] : new Dictionary<string, string> { ["Authorization"] = authorization };
+        var headers = new Dictionary<string, string> { ["X-Region"] = "eu-west-1" };
+        if (authorization is not null)
+        {
+            headers["Authorization"] = authorization;
+        }
+
         var where = new AgentInterface(agent.Urls.Single(), IsRest: false, IsLegacy: false, "", Streams: true);
         var tool = new ToolDefinition("agent", "", [], A2aRunner.InputSchema, Amount.MicroUsdc(0));
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

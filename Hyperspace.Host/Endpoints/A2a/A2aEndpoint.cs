@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -14,6 +15,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Net.Http.Headers;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
@@ -35,7 +37,7 @@ internal static class A2aEndpoint
         // Resume the webhooks that a restart interrupted.
         app.Lifetime.ApplicationStarted.Register(() => app.Services.GetRequiredService<WebhookNotifier>());
         app.MapGet(CardPath, (HttpContext context, PeerOptions options) =>
-            WriteAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion))
+            WriteCardAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion))
         );
         app.Map(BasePath + "/{**path}", ServeAsync);
     }
@@ -50,11 +52,15 @@ internal static class A2aEndpoint
         var route = A2aRoute.Parse(context.Request.Method, context.Request.Path.Value![BasePath.Length..]);
         JsonNode? id = null;
         var isV03 = false;
+
+        // A2A 1.0.0 specified application/json, and 1.0.1 introduced A2A's own media type. Use the newer type only if the client does.
+        var usesA2aType = $"{context.Request.ContentType} {context.Request.Headers.Accept}".Contains(MediaType, StringComparison.OrdinalIgnoreCase);
+        var mediaType = usesA2aType && !route.IsJsonRpc ? MediaType : "application/json";
         try
         {
             if (IsCardRequest(context.Request))
             {
-                await WriteAsync(
+                await WriteCardAsync(
                     context,
                     route.Agent is { } agent
                         ? AgentCards.ForAgent(await GetCardAsync(actors, agent, context.RequestAborted), GetUrl(context, agent))
@@ -70,7 +76,7 @@ internal static class A2aEndpoint
             {
                 id = parameters.FindMember("id") is { } given ? JsonSerializer.SerializeToNode(given) : null;
                 method = parameters.FindString("method")
-                    ?? throw new A2aException(A2aError.InvalidParams, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
+                    ?? throw new A2aException(A2aError.InvalidRequest, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
                 parameters = parameters.FindMember("params") ?? default;
                 if (A2aV03Adapter.IsV03Method(method))
                 {
@@ -90,17 +96,14 @@ internal static class A2aEndpoint
                 parameters = route.MergeParameters(parameters, context.Request.Query);
             }
 
+            parameters = A2aParameters.Normalize(parameters);
             if (A2aMethodHandler.IsStreaming(method))
             {
-                await StreamAsync(context, calls.StreamAsync(method, parameters, route.Agent, context.RequestAborted), Wrap);
+                await StreamAsync(context, calls.StreamAsync(method, parameters, route.Agent, isV03, context.RequestAborted), Wrap);
                 return;
             }
 
-            await WriteAsync(
-                context,
-                Wrap(await calls.CallAsync(method, parameters, route.Agent, context.RequestAborted)),
-                route.IsJsonRpc ? "application/json" : MediaType
-            );
+            await WriteAsync(context, Wrap(await calls.CallAsync(method, parameters, route.Agent, context.RequestAborted)), mediaType);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -115,7 +118,7 @@ internal static class A2aEndpoint
             }
 
             context.Response.StatusCode = route.IsJsonRpc ? (int)HttpStatusCode.OK : (int)error.Error.Status;
-            await WriteAsync(context, route.IsJsonRpc ? Reply("error", error.ToJsonRpc()) : error.ToStatus(), route.IsJsonRpc ? "application/json" : MediaType);
+            await WriteAsync(context, route.IsJsonRpc ? Reply("error", error.ToJsonRpc()) : error.ToStatus(), mediaType);
         }
 
         JsonObject Wrap(JsonObject result) => route.IsJsonRpc ? Reply("result", isV03 ? A2aV03Adapter.ConvertResponse(result) : result) : result;
@@ -207,7 +210,15 @@ internal static class A2aEndpoint
     private static string GetUrl(HttpContext context, ToolId? agent) =>
         $"{context.Request.Scheme}://{context.Request.Host}{BasePath}{(agent is { } id ? $"/{id}" : "")}";
 
-    private static Task WriteAsync(HttpContext context, JsonObject json, string type = "application/json")
+    private static Task WriteCardAsync(HttpContext context, JsonObject card)
+    {
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(card, JsonText.Plain);
+        var tag = new EntityTagHeaderValue($"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 16))}\"");
+        context.Response.Headers.CacheControl = "private, max-age=60";
+        return Results.Bytes(bytes, "application/json", entityTag: tag).ExecuteAsync(context);
+    }
+
+    private static Task WriteAsync(HttpContext context, JsonObject json, string type)
     {
         context.Response.ContentType = type;
         return context.Response.WriteAsync(json.ToJsonString(JsonText.Plain), Encoding.UTF8, context.RequestAborted);

@@ -23,6 +23,7 @@ internal sealed record A2aError(int Code, HttpStatusCode Status, string Name, st
     public static readonly A2aError ContentTypeNotSupported = new(-32005, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "CONTENT_TYPE_NOT_SUPPORTED");
     public static readonly A2aError VersionNotSupported = new(-32009, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "VERSION_NOT_SUPPORTED");
     public static readonly A2aError ParseError = new(-32700, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "PARSE_ERROR");
+    public static readonly A2aError InvalidRequest = new(-32600, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "INVALID_REQUEST");
     public static readonly A2aError MethodNotFound = new(-32601, HttpStatusCode.NotFound, "UNIMPLEMENTED", "METHOD_NOT_FOUND");
     public static readonly A2aError InvalidParams = new(-32602, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "INVALID_PARAMS");
     public static readonly A2aError Internal = new(-32603, HttpStatusCode.InternalServerError, "INTERNAL", "INTERNAL_ERROR");

@@ -25,13 +25,10 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
             case "SendMessage":
                 var started = await tasks.SendMessageAsync(parameters, agent, cancellationToken);
                 var configuration = parameters.FindMember("configuration") ?? default;
-                var task = configuration.IsTrue("returnImmediately") ? started : await tasks.WaitAsync(started.Id, cancellationToken);
-                return new JsonObject { ["task"] = A2aTaskMapper.ToJson(task, A2aTaskService.ReadInteger(configuration, "historyLength")) };
+                var task = A2aParameters.ReadBoolean(configuration, "returnImmediately") ? started : await tasks.WaitAsync(started.Id, cancellationToken);
+                return new JsonObject { ["task"] = A2aTaskMapper.ToJson(task, A2aParameters.ReadHistoryLength(configuration)) };
             case "GetTask":
-                return A2aTaskMapper.ToJson(
-                    await tasks.GetAsync(GetRequiredId(parameters), cancellationToken),
-                    A2aTaskService.ReadInteger(parameters, "historyLength")
-                );
+                return A2aTaskMapper.ToJson(await tasks.GetAsync(GetRequiredId(parameters), cancellationToken), A2aParameters.ReadHistoryLength(parameters));
             case "ListTasks":
                 return await tasks.ListAsync(parameters, cancellationToken);
             case "CancelTask":
@@ -43,7 +40,7 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
                 return webhooks.ListForTask(taskId).FirstOrDefault(h => h.Id == id)?.ToJson()
                     ?? throw new A2aException(A2aError.TaskNotFound, $"Webhook '{id}' not found for task '{taskId}'.");
             case "ListTaskPushNotificationConfigs":
-                return new JsonObject { ["configs"] = new JsonArray([.. webhooks.ListForTask(GetRequiredId(parameters, "taskId")).Select(h => h.ToJson())]) };
+                return ListWebhooks((await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id, parameters);
             case "DeleteTaskPushNotificationConfig":
                 webhooks.Remove(GetRequiredId(parameters, "taskId"), GetRequiredId(parameters));
                 return [];
@@ -55,35 +52,58 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
     }
 
     /// <summary>Handles a streaming A2A call. Yields the task first, then its updates.</summary>
+    /// <remarks>
+    /// The stream of a message ends when the task requires input. A subscription continues until the task ends, except in A2A 0.3, where a question is final.
+    /// </remarks>
     /// <exception cref="A2aException">The call is rejected.</exception>
     public async IAsyncEnumerable<JsonObject> StreamAsync(
         string method,
         JsonElement parameters,
         ToolId? agent,
+        bool isV03,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var task =
-            method == "SubscribeToTask"
-                ? await GetActiveTaskAsync(GetRequiredId(parameters), cancellationToken)
-                : await tasks.SendMessageAsync(parameters, agent, cancellationToken);
-
-        // A fast task can end before the watch starts, and clients expect its result as updates.
-        var before = task.EndedAt is null ? task : null;
-        if (before is not null)
+        var isSubscription = method == "SubscribeToTask";
+        var before = isSubscription
+            ? await GetActiveTaskAsync(GetRequiredId(parameters), cancellationToken)
+            : await tasks.SendMessageAsync(parameters, agent, cancellationToken);
+        var historyLength = A2aParameters.ReadHistoryLength(parameters.FindMember("configuration") ?? default);
+        if (before.EndedAt is not null)
         {
-            yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(before) };
+            // A resent message can find its task ended.
+            yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(await tasks.GetAsync(before.Id.Value, cancellationToken), historyLength) };
+            yield break;
         }
 
-        await foreach (var view in watch.WatchAsync(task.Id, cancellationToken))
+        yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(before, historyLength) };
+        await foreach (var view in watch.WatchAsync(before.Id, cancellationToken))
         {
-            foreach (var update in before is null ? [new JsonObject { ["task"] = A2aTaskMapper.ToJson(view) }] : A2aTaskMapper.GetUpdates(before, view))
+            var updates = A2aTaskMapper.GetUpdates(before, view).ToList();
+            foreach (var update in updates)
             {
                 yield return update;
             }
 
+            if (view.Status == WorkStatus.InputRequired && (!isSubscription || (isV03 && updates.Count > 0)))
+            {
+                yield break;
+            }
+
             before = view;
         }
+    }
+
+    private JsonObject ListWebhooks(TaskId task, JsonElement parameters)
+    {
+        var after = parameters.FindString("pageToken") ?? "";
+        var rest = webhooks.ListForTask(task.Value).Where(h => string.CompareOrdinal(h.Id, after) > 0).ToList();
+        var page = A2aTaskService.ReadInteger(parameters, "pageSize") is { } size and > 0 ? [.. rest.Take(size)] : rest;
+        return new JsonObject
+        {
+            ["configs"] = new JsonArray([.. page.Select(h => h.ToJson())]),
+            ["nextPageToken"] = page.Count < rest.Count ? page[^1].Id : "",
+        };
     }
 
     private static string GetRequiredId(JsonElement parameters, string name = "id") =>

@@ -1,9 +1,10 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
-using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
@@ -30,28 +31,11 @@ internal static class A2aTaskMapper
     /// <summary>Returns the A2A message that created a task, or null if the task was not created through A2A or the message was too large to store.</summary>
     public static JsonObject? GetOriginalMessage(TaskView task) => ParseContext(task)?["message"] as JsonObject;
 
-    /// <summary>
-    /// Returns the question that the agent running a task has asked, or null if the agent needs no more input. The result holds the agent's id, the id that the
-    /// agent assigned to the task, and the question text.
-    /// </summary>
-    public static (ToolId Worker, string TaskId, string Text)? GetInputRequest(TaskView task)
-    {
-        if (task is not { Status: WorkStatus.Completed, Output: { } json, Steps: [{ Worker: { } worker }] })
-        {
-            return null;
-        }
-
-        using var output = StrictJson.Parse(json);
-        return output.RootElement.FindString("state") == "input-required" && output.RootElement.FindString("taskId") is { } id
-            ? (worker, id, output.RootElement.FindString("question") ?? "")
-            : null;
-    }
-
     /// <summary>Returns the A2A name of the task's state.</summary>
     public static string GetState(TaskView task) =>
         task.Status switch
         {
-            WorkStatus.Completed when GetInputRequest(task) is not null => "TASK_STATE_INPUT_REQUIRED",
+            WorkStatus.InputRequired => "TASK_STATE_INPUT_REQUIRED",
             WorkStatus.Completed => "TASK_STATE_COMPLETED",
             WorkStatus.Failed => "TASK_STATE_FAILED",
             WorkStatus.Canceled => "TASK_STATE_CANCELED",
@@ -87,12 +71,14 @@ internal static class A2aTaskMapper
     /// <summary>Returns the stream events that describe the changes between two snapshots of a task.</summary>
     public static IEnumerable<JsonObject> GetUpdates(TaskView before, TaskView now)
     {
-        if (CreateArtifact(now) is { } artifact && CreateArtifact(before) is null)
+        if (before.EndedAt is null && CreateArtifact(now) is { } artifact)
         {
-            yield return new JsonObject { ["artifactUpdate"] = CreateUpdate(now, "artifact", artifact) };
+            var update = CreateUpdate(now, "artifact", artifact);
+            update["lastChunk"] = true;
+            yield return new JsonObject { ["artifactUpdate"] = update };
         }
 
-        if (GetState(before) != GetState(now) || GetStatusText(before) != GetStatusText(now))
+        if (GetState(before) != GetState(now) || GetStatusMessageId(before) != GetStatusMessageId(now))
         {
             yield return new JsonObject { ["statusUpdate"] = CreateUpdate(now, "status", CreateStatus(now)) };
         }
@@ -113,40 +99,77 @@ internal static class A2aTaskMapper
             ["state"] = GetState(task),
             ["timestamp"] = (task.EndedAt ?? task.StartedAt).UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture),
         };
-        if (GetStatusText(task) is { Length: > 0 } statusText)
+        if (CreateStatusParts(task) is { Count: > 0 } parts)
         {
             status["message"] = new JsonObject
             {
-                ["messageId"] = $"{task.Id}-{task.Status}",
+                ["messageId"] = GetStatusMessageId(task),
                 ["role"] = "ROLE_AGENT",
                 ["taskId"] = task.Id.Value,
                 ["contextId"] = GetContextId(task),
-                ["parts"] = new JsonArray(new JsonObject { ["text"] = statusText }),
+                ["parts"] = parts,
             };
         }
 
         return status;
     }
 
-    private static string? GetStatusText(TaskView task) =>
-        task.Status == WorkStatus.Working ? task.Steps.Select(s => s.Progress).FirstOrDefault(p => p is not null) : GetInputRequest(task)?.Text ?? task.Error;
+    // Clients deduplicate messages by id, so a question that is asked again needs another id. Each answer adds an attempt or a cost.
+    private static string GetStatusMessageId(TaskView task)
+    {
+        var round = task.Status == WorkStatus.InputRequired ? $"{task.Questions.Count} {task.Steps.Sum(s => s.Attempts.Count)} {task.Spent}" : "";
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(round + CreateStatusParts(task).ToJsonString()));
+        return $"{task.Id}-{Convert.ToHexStringLower(hash.AsSpan(0, 8))}";
+    }
+
+    private static JsonArray CreateStatusParts(TaskView task)
+    {
+        var (text, data) = task switch
+        {
+            { Status: WorkStatus.InputRequired, Questions: [var question, ..] } => (question.Text, question.Data),
+            { Status: WorkStatus.Working } => (task.Steps.Select(s => s.Progress).FirstOrDefault(p => p is not null), null),
+            _ => (task.Error, (string?)null),
+        };
+        JsonArray parts = string.IsNullOrEmpty(text) ? [] : [new JsonObject { ["text"] = text }];
+        if (data is not null)
+        {
+            parts.Add((JsonNode)new JsonObject { ["data"] = StrictJson.ParseNode(data) });
+        }
+
+        return parts;
+    }
 
     private static JsonObject? CreateArtifact(TaskView task)
     {
-        if (task.EndedAt is null || task.Output is null or "null" || GetInputRequest(task) is not null)
+        if (task.EndedAt is null)
         {
             return null;
         }
 
-        var output = StrictJson.ParseNode(task.Output);
-        var isText = output!.GetValueKind() == JsonValueKind.String;
-        var parts = new JsonArray(isText ? new JsonObject { ["text"] = output } : new JsonObject { ["data"] = output });
-        if (!isText && task.Steps is [{ Progress: { } original }])
+        // The blocks include the text. A textual output beside them only describes the files.
+        var parts = new JsonArray([.. task.Blocks.Select(A2aParts.FromBlock)]);
+        var output = StrictJson.ParseNode(task.Output ?? "null");
+        var isText = output?.GetValueKind() == JsonValueKind.String;
+        if (
+            parts.Count == 0
+            && output is not null
+            && (
+                isText ? output.ToString()
+                : task.Steps is [{ Progress: { } original }] ? original
+                : null
+            )
+                is { } text
+        )
         {
-            parts.Insert(0, new JsonObject { ["text"] = original });
+            parts.Add((JsonNode)new JsonObject { ["text"] = text });
         }
 
-        return new JsonObject { ["artifactId"] = ArtifactId, ["parts"] = parts };
+        if (output is not null && !isText)
+        {
+            parts.Add((JsonNode)new JsonObject { ["data"] = output });
+        }
+
+        return parts.Count == 0 ? null : new JsonObject { ["artifactId"] = ArtifactId, ["parts"] = parts };
     }
 
     private static JsonObject? ParseContext(TaskView task) =>

@@ -27,39 +27,27 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
     private static readonly TimeSpan MaxWaitDuration = TimeSpan.FromDays(7);
     private TaskCompletionSource _nextTaskStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Starts a task for an A2A message. If the message answers a task's request for more input, continues that task instead.</summary>
+    /// <summary>Starts a task for an A2A message. If the message names a task, answers that task's question instead.</summary>
     public async Task<TaskView> SendMessageAsync(JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
     {
-        TaskView? awaitingInput = null;
-        if (parameters.FindMember("message")?.FindString("taskId") is { Length: > 0 } id)
-        {
-            awaitingInput = await GetAsync(id, cancellationToken);
-            if (A2aTaskMapper.GetInputRequest(awaitingInput) is null)
-            {
-                throw new A2aException(
-                    A2aError.UnsupportedOperation,
-                    $"Task '{id}' does not accept more messages. To start a new task, send the message with the same contextId but without a taskId."
-                );
-            }
-        }
-
         // Validate the whole request before starting anything that costs money.
-        var sent = A2aTaskSubmission.Parse(parameters, agent, awaitingInput);
+        A2aParameters.ValidateSend(parameters, agent);
         var configuration = parameters.FindMember("configuration") ?? default;
-        _ = ReadInteger(configuration, "historyLength");
         var webhook = configuration.FindMember("taskPushNotificationConfig") ?? configuration.FindMember("pushNotificationConfig");
-        if (webhook is { } wanted)
+        if (webhook is { ValueKind: not JsonValueKind.Null } wanted)
         {
-            Webhook.Parse(sent.TaskId.Value, wanted);
+            Webhook.Parse("", wanted);
         }
 
-        var started = await RunAsync(sent, cancellationToken);
-        if (webhook is { } given)
+        var task = parameters.FindMember("message")?.FindString("taskId") is { Length: > 0 } id
+            ? await AskAsync<TaskView>(A2aTaskSubmission.ParseAnswer(parameters, await GetAsync(id, cancellationToken)), RequestTimeout, cancellationToken)
+            : await RunAsync(A2aTaskSubmission.Parse(parameters, agent), cancellationToken);
+        if (webhook is { ValueKind: not JsonValueKind.Null } given)
         {
-            webhooks.Add(started.Id, given);
+            webhooks.Add(task.Id, given);
         }
 
-        return started;
+        return task;
     }
 
     /// <summary>Starts the task for a parsed message.</summary>
@@ -85,7 +73,7 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
     public async Task<TaskView> GetAsync(string id, CancellationToken cancellationToken) =>
         await watch.WithWorkerTextAsync(await AskAsync<TaskView>(new TaskCommands.Get(new TaskId(id)), RequestTimeout, cancellationToken), cancellationToken);
 
-    /// <summary>Waits for a task to end and returns its final state.</summary>
+    /// <summary>Waits for a task to end or to require input, and returns its state.</summary>
     public async Task<TaskView> WaitAsync(TaskId id, CancellationToken cancellationToken) =>
         await watch.WithWorkerTextAsync(await AskAsync<TaskView>(new TaskCommands.Wait(id), MaxWaitDuration, cancellationToken), cancellationToken);
 
@@ -100,7 +88,7 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
             ? canceled
             : throw new A2aException(A2aError.TaskNotCancelable, $"Task '{id}' cannot be canceled because it has already ended.");
 
-    /// <summary>Returns a page of tasks, newest first.</summary>
+    /// <summary>Returns a page of tasks, most recently updated first.</summary>
     public async Task<JsonObject> ListAsync(JsonElement parameters, CancellationToken cancellationToken)
     {
         var size = ReadInteger(parameters, "pageSize") ?? DefaultPageSize;
@@ -112,20 +100,27 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
         var (contextId, wanted, after) = (
             parameters.FindString("contextId"),
             ParseState(parameters.FindString("status")),
-            parameters.FindTimestamp("statusTimestampAfter")
+            A2aParameters.ReadTimestamp(parameters, "statusTimestampAfter")
         );
         var all = (await ListEntriesAsync(cancellationToken))
             .Where(t => string.IsNullOrEmpty(contextId) || BelongsToContext(contextId, t))
             .Where(t => wanted is null || t.Status == wanted)
             .Where(t => after is null || (t.EndedAt ?? t.StartedAt) >= after)
+            .OrderByDescending(t => t.EndedAt ?? t.StartedAt)
             .ToList();
-        var start = parameters.FindString("pageToken") is { Length: > 0 } token ? all.FindIndex(t => t.Id.Value == token) + 1 : 0;
+        var token = parameters.FindString("pageToken") ?? "";
+        var start = all.FindIndex(t => t.Id.Value == token) + 1;
+        if (token.Length > 0 && start == 0)
+        {
+            throw new A2aException(A2aError.InvalidParams, "Invalid or outdated 'pageToken'. Omit it to list the first page again.");
+        }
+
         var page = all.Skip(start).Take(size).ToList();
         var views = await Task.WhenAll(page.Select(t => GetAsync(t.Id.Value, cancellationToken)));
-        var includeArtifacts = parameters.IsTrue("includeArtifacts") || parameters.FindString("includeArtifacts") == "true";
+        var (includeArtifacts, historyLength) = (A2aParameters.ReadBoolean(parameters, "includeArtifacts"), A2aParameters.ReadHistoryLength(parameters));
         return new JsonObject
         {
-            ["tasks"] = new JsonArray([.. views.Select(v => A2aTaskMapper.ToJson(v, ReadInteger(parameters, "historyLength"), includeArtifacts))]),
+            ["tasks"] = new JsonArray([.. views.Select(v => A2aTaskMapper.ToJson(v, historyLength, includeArtifacts))]),
             ["nextPageToken"] = start + page.Count < all.Count ? page[^1].Id.Value : "",
             ["pageSize"] = size,
             ["totalSize"] = all.Count,
@@ -148,13 +143,14 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
         || task.SessionId?.Value == contextId
         || task.Id.Value == contextId;
 
-    // This peer treats a task that requires input as completed. No task is ever in the last two states.
+    // No task is ever in the last two states.
     private static WorkStatus? ParseState(string? state) =>
         state switch
         {
             null or "" or "TASK_STATE_UNSPECIFIED" => null,
             "TASK_STATE_WORKING" or "TASK_STATE_SUBMITTED" => WorkStatus.Working,
-            "TASK_STATE_COMPLETED" or "TASK_STATE_INPUT_REQUIRED" => WorkStatus.Completed,
+            "TASK_STATE_INPUT_REQUIRED" => WorkStatus.InputRequired,
+            "TASK_STATE_COMPLETED" => WorkStatus.Completed,
             "TASK_STATE_FAILED" => WorkStatus.Failed,
             "TASK_STATE_CANCELED" => WorkStatus.Canceled,
             "TASK_STATE_REJECTED" or "TASK_STATE_AUTH_REQUIRED" => WorkStatus.Waiting,

@@ -19,60 +19,76 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     /// <summary>The default budget for a task whose message specifies none, in USDC.</summary>
     public const decimal DefaultBudget = 0.1m;
 
-    // Shorter ids are usually handwritten and reused.
-    private const int MinUniqueIdLength = 16;
+    /// <summary>The minimum length of an id that is treated as unique. Shorter ids are usually handwritten and reused.</summary>
+    public const int MinUniqueIdLength = 16;
+
     private const int MaxContextBytes = 48 * 1024;
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromHours(1);
 
     /// <summary>Parses the parameters of a SendMessage call.</summary>
     /// <param name="parameters">The parameters as the client sent them.</param>
     /// <param name="agent">The agent that should run the task, or null to use the best-matching agent.</param>
-    /// <param name="awaitingInput">The task whose input request the message responds to, or null if there is none.</param>
     /// <exception cref="A2aException">The parameters are invalid.</exception>
-    public static A2aTaskSubmission Parse(JsonElement parameters, ToolId? agent, TaskView? awaitingInput = null)
+    public static A2aTaskSubmission Parse(JsonElement parameters, ToolId? agent)
     {
-        if (
-            parameters.FindMember("message") is not { ValueKind: JsonValueKind.Object } message
-            || message.FindMember("parts").EnumerateItems().ToList() is not { Count: > 0 } parts
-        )
+        var message = parameters.FindMember("message") ?? default;
+        var parts = A2aParts.Parse(message);
+        var taskType = ReadMetadata(parameters, "taskType") switch
         {
-            throw new A2aException(
+            null => null,
+            { ValueKind: JsonValueKind.String } type when agent is null => type.GetString(),
+            { ValueKind: JsonValueKind.String } => throw new A2aException(
                 A2aError.InvalidParams,
-                "'message' must be an object with at least one entry in 'parts', for example {\"parts\":[{\"text\":\"…\"}]}."
-            );
-        }
-
-        var text = string.Join('\n', parts.Select(ReadText).OfType<string>());
-        var data = parts.Select(p => p.FindMember("data")).OfType<JsonElement>().ToList();
-        var json = data.Count switch
-        {
-            0 => null,
-            1 => JsonSerializer.SerializeToNode(data[0]),
-            _ => JsonSerializer.SerializeToNode(data),
+                "'metadata.taskType' selects an agent, but the URL already names an agent. Omit taskType, or send the message to /a2a."
+            ),
+            _ => throw new A2aException(A2aError.InvalidParams, "'metadata.taskType' must be a string, such as \"research\"."),
         };
-        if (text.Length == 0 && json is null)
+        var messageId = message.FindString("messageId") is { Length: >= MinUniqueIdLength } clientId ? clientId : null;
+        var contextId = message.FindString("contextId") is { Length: > 0 } given ? given : CreateContextId(messageId, agent);
+        var input = agent is null ? parts.ToInput() : parts.ToParameters();
+        if (agent is not null && contextId.Length >= MinUniqueIdLength)
         {
-            throw new A2aException(A2aError.InvalidParams, "The message's 'parts' have no content. Include a part with 'text'.");
+            input["contextId"] = contextId;
         }
 
-        var messageId = message.FindString("messageId") is { Length: >= MinUniqueIdLength } clientId ? clientId : null;
-        var contextId = message.FindString("contextId") is { Length: > 0 } given
-            ? given
-            : A2aTaskMapper.GetContextId(awaitingInput) ?? CreateContextId(messageId, agent);
-        var worker = awaitingInput is null ? agent : A2aTaskMapper.GetInputRequest(awaitingInput)!.Value.Worker;
+        var context = A2aTaskMapper.SerializeContext(contextId, message);
         var request = new TaskRequest(
-            CreateInput(text, json, worker, contextId, awaitingInput).ToJsonString(JsonText.Plain),
-            worker is null ? ReadMetadata(parameters, message, "taskType")?.GetString() : null,
-            worker is null ? null : CreatePlan(worker.Value),
+            input.ToJsonString(JsonText.Plain),
+            taskType,
+            agent is null ? null : CreatePlan(agent.Value),
             null,
-            ParseBudget(ReadMetadata(parameters, message, "budget")),
+            ParseBudget(ReadMetadata(parameters, "budget")),
             DefaultTimeout
         )
         {
-            Context = A2aTaskMapper.SerializeContext(contextId, message.GetRawText().Length <= MaxContextBytes ? message : null),
+            Context = Encoding.UTF8.GetByteCount(context) <= MaxContextBytes ? context : A2aTaskMapper.SerializeContext(contextId, null),
         };
         var unique = messageId is not null ? ComputeHash($"{messageId}\n{request.Input}") : Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
         return new A2aTaskSubmission(new TaskId($"{GetTaskIdPrefix(contextId)}{unique}"), request);
+    }
+
+    /// <summary>Parses the parameters of a SendMessage call as the answer to the question that the task's status shows.</summary>
+    /// <exception cref="A2aException">The parameters are invalid, or the task has no open question.</exception>
+    public static TaskCommands.Answer ParseAnswer(JsonElement parameters, TaskView task)
+    {
+        var message = parameters.FindMember("message") ?? default;
+        if (message.FindString("contextId") is { Length: > 0 } contextId && contextId != A2aTaskMapper.GetContextId(task))
+        {
+            throw new A2aException(A2aError.InvalidParams, $"Task '{task.Id}' belongs to another context. Omit 'contextId', or use the task's contextId.");
+        }
+
+        if (task is not { Status: WorkStatus.InputRequired, Questions: [var question, ..] })
+        {
+            throw new A2aException(
+                A2aError.UnsupportedOperation,
+                $"Task '{task.Id}' {(task.EndedAt is null ? "is not waiting for input" : "has ended")}. "
+                    + "To start a new task, send the message with the same contextId but without a taskId."
+            );
+        }
+
+        return ReadMetadata(parameters, "budget") is { } budget && ParseBudget(budget) != task.Budget
+            ? throw new A2aException(A2aError.UnsupportedOperation, "An answer cannot change the task's budget. Omit 'metadata.budget'.")
+            : new TaskCommands.Answer(task.Id, question.StepId, A2aParts.Parse(message).ToInput().ToJsonString(JsonText.Plain));
     }
 
     // Resending the same message must not start a new conversation.
@@ -83,33 +99,6 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     /// Returns the id prefix shared by all tasks in an A2A context. The prefix makes it possible to find those tasks without loading every task.
     /// </summary>
     public static string GetTaskIdPrefix(string contextId) => $"task_{ComputeHash(contextId)}";
-
-    private static JsonNode CreateInput(string text, JsonNode? data, ToolId? worker, string contextId, TaskView? awaitingInput)
-    {
-        if (worker is null)
-        {
-            return data is null ? JsonValue.Create(text)
-                : text.Length == 0 ? data
-                : new JsonObject { ["text"] = text, ["data"] = data };
-        }
-
-        var input = new JsonObject { ["message"] = text.Length > 0 ? text : data!.ToJsonString(JsonText.Plain) };
-        if (data is not null)
-        {
-            input["data"] = data.DeepClone();
-        }
-
-        if (awaitingInput is not null)
-        {
-            input["taskId"] = A2aTaskMapper.GetInputRequest(awaitingInput)!.Value.TaskId;
-        }
-        else if (contextId.Length >= MinUniqueIdLength)
-        {
-            input["contextId"] = contextId;
-        }
-
-        return input;
-    }
 
     private static string CreatePlan(ToolId worker) =>
         new JsonObject
@@ -124,42 +113,9 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
             ),
         }.ToJsonString();
 
-    private static string? ReadText(JsonElement part)
-    {
-        if (part.FindString("text") is { } text)
-        {
-            return text;
-        }
-
-        if (part.FindString("url") is { } url)
-        {
-            return $"{part.FindString("filename")} {url}".TrimStart();
-        }
-
-        if (part.FindMember("raw") is null)
-        {
-            return null;
-        }
-
-        return
-            (part.FindString("mediaType") ?? "").StartsWith("text/", StringComparison.OrdinalIgnoreCase)
-            && part.FindMember("raw") is { ValueKind: JsonValueKind.String } raw
-            && raw.TryGetBytesFromBase64(out var bytes)
-            ? $"{part.FindString("filename")}\n{Encoding.UTF8.GetString(bytes)}".TrimStart()
-            : throw new A2aException(
-                A2aError.ContentTypeNotSupported,
-                "Unsupported file type: only text files can be sent inline. Send text, data or the file's URL."
-            );
-    }
-
     // Clients can put metadata in the request or in the message.
-    private static JsonElement? ReadMetadata(JsonElement parameters, JsonElement message, string name)
-    {
-        var value = parameters.FindMember("metadata")?.FindMember(name) ?? message.FindMember("metadata")?.FindMember(name);
-        return name == "taskType" && value is { ValueKind: not JsonValueKind.String }
-            ? throw new A2aException(A2aError.InvalidParams, "'metadata.taskType' must be a string, such as \"research\".")
-            : value;
-    }
+    private static JsonElement? ReadMetadata(JsonElement parameters, string name) =>
+        parameters.FindMember("metadata")?.FindMember(name) ?? parameters.FindMember("message")?.FindMember("metadata")?.FindMember(name);
 
     private static Amount ParseBudget(JsonElement? budget)
     {

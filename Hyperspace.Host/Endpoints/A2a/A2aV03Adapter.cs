@@ -48,7 +48,7 @@ internal static class A2aV03Adapter
         var json = JsonObject.Create(parameters)!;
         var message = json["message"]!.AsObject();
         message.Remove("kind");
-        message["role"] = "ROLE_USER";
+        message["role"] = message["role"]?.ToString() == "agent" ? "ROLE_AGENT" : "ROLE_USER";
         if (message["parts"] is JsonArray parts)
         {
             message["parts"] = new JsonArray([.. parts.Select(part => part is JsonObject given ? ToV1Part(given) : part?.DeepClone())]);
@@ -62,6 +62,7 @@ internal static class A2aV03Adapter
             }
 
             configuration["returnImmediately"] = configuration["blocking"] is JsonValue blocking && blocking.GetValueKind() == JsonValueKind.False;
+            configuration.Remove("blocking");
         }
 
         return JsonSerializer.SerializeToElement(json);
@@ -165,7 +166,9 @@ internal static class A2aV03Adapter
 
         if (v03["kind"]!.ToString() is not "file" and var content)
         {
-            v03[content] = part[content]?.DeepClone();
+            // A2A 0.3 accepts only objects as data.
+            v03[content] =
+                content == "data" && part[content] is not JsonObject ? new JsonObject { ["data"] = part[content]?.DeepClone() } : part[content]?.DeepClone();
             return v03;
         }
 

@@ -94,8 +94,8 @@ internal static class AgentCards
         card["securityRequirements"] = new JsonArray(
             new JsonObject { ["schemes"] = new JsonObject { ["token"] = new JsonObject { ["list"] = new JsonArray() } } }
         );
-        card["defaultInputModes"] ??= new JsonArray("text/plain", "application/json");
-        card["defaultOutputModes"] ??= new JsonArray("text/plain", "application/json");
+        card["defaultInputModes"] ??= new JsonArray("text/plain", "application/json", "*/*");
+        card["defaultOutputModes"] ??= new JsonArray("text/plain", "application/json", "*/*");
         return card;
     }
 }

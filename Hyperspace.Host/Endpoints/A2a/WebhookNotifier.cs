@@ -47,9 +47,9 @@ internal sealed partial class WebhookNotifier : IDisposable
     public WebhookNotifier(PeerOptions options, TaskStateWatcher watch, IHostApplicationLifetime lifetime, ILogger<WebhookNotifier> log)
     {
         (_file, _watch, _log, _stopping) = (Path.Combine(options.DataDirectory, FileName), watch, log, lifetime.ApplicationStopping);
-        if (File.Exists(_file))
+        lock (_gate)
         {
-            foreach (var hook in JsonSerializer.Deserialize<List<Webhook>>(File.ReadAllText(_file)) ?? [])
+            foreach (var hook in Load(_file, log))
             {
                 Start(hook);
             }
@@ -101,6 +101,24 @@ internal sealed partial class WebhookNotifier : IDisposable
         {
             Stop(taskId, id);
             Save();
+        }
+    }
+
+    /// <summary>Reads the stored webhooks. A damaged file is logged and yields no webhooks, so that it cannot disable the A2A endpoint.</summary>
+    public static IReadOnlyList<Webhook> Load(string file, ILogger log)
+    {
+        try
+        {
+            var hooks = File.Exists(file) ? JsonSerializer.Deserialize<List<Webhook?>>(File.ReadAllText(file)) ?? [] : [];
+            return hooks.TrueForAll(h => h is { TaskId: not null, Id: not null } && Uri.TryCreate(h.Url, UriKind.Absolute, out _))
+                ? [.. hooks.OfType<Webhook>()]
+                : throw new JsonException("A webhook has no task, id or URL.");
+        }
+        catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
+        {
+            // The exception's message can quote the file, which contains credentials.
+            LogUnreadable(log, file, e.GetType().Name);
+            return [];
         }
     }
 
@@ -204,6 +222,9 @@ internal sealed partial class WebhookNotifier : IDisposable
             await Task.Delay(backoff, stopping);
         }
     }
+
+    [LoggerMessage(LogLevel.Warning, "Cannot read {File} ({Reason}). Its webhooks receive no notifications until clients register them again.")]
+    private static partial void LogUnreadable(ILogger logger, string file, string reason);
 
     [LoggerMessage(LogLevel.Warning, "Webhook delivery to {Host} failed for task {TaskId}: {Reason}")]
     private partial void LogDeliveryFailed(string host, string taskId, string reason);

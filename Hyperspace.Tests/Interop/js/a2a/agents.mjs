@@ -15,17 +15,21 @@ const waiting = new Map()
 const cancelled = []
 
 /** Yields the response to a message in A2A 1.0 terms: a sequence of task states, or a message. */
-function* work(text, data, isAnswer) {
+function* work(text, data, isAnswer, given) {
   const [verb, ...rest] = text.split(' ')
   const said = (state, words) => ({ status: { state: `TASK_STATE_${state}`, ...(words ? { message: words } : {}) } })
   if (isAnswer) yield { ...said('COMPLETED'), parts: [{ text: `${text} it is.` }] }
   else if (verb === 'hello') yield { message: [{ text: `Hello, ${rest.join(' ')}.` }, ...(data ? [{ data }] : [])] }
   else if (verb === 'cancelled') yield { message: [{ data: { cancelled: cancelled.length } }] }
+  else if (verb === 'echo') yield { message: given }
   else if (verb === 'ask') yield said('INPUT_REQUIRED', 'Which city?')
   else if (verb === 'fail') yield said('FAILED', 'The archive is closed.')
   else {
     yield said('WORKING', 'I am reading.')
-    if (verb === 'report') {
+    if (verb === 'total') {
+      for (const chunk of ['The to', 'tal is 1', '2', '50 EUR.']) yield { chunk }
+      yield said('COMPLETED', 'Done.')
+    } else if (verb === 'report') {
       const report = { raw: Buffer.from('# Zeppelins').toString('base64'), mediaType: 'text/markdown', filename: 'report.md' }
       yield { ...said('COMPLETED'), parts: [{ text: 'They fly.' }, { data: { pages: 2 } }, report, { raw: pixel, mediaType: 'image/png', filename: 'zeppelin.png' }] }
     }
@@ -37,15 +41,23 @@ const message = (contextId, taskId, parts) => ({ messageId: crypto.randomUUID(),
 const agent = {
   async execute({ taskId, contextId, userMessage, task }, events) {
     const given = Message.toJSON(userMessage).parts
-    let isNew = true
-    for (const { message: said, status, parts } of work(given[0].text, given[1]?.data, task !== undefined)) {
+    let [isNew, append] = [!task, false]
+
+    // The SDK requires a stream to start with the task, so an answer's stream starts with the question.
+    if (task) events.publish(AgentEvent.task(task))
+    for (const { message: said, status, parts, chunk } of work(given[0].text, given[1]?.data, task !== undefined, given)) {
       if (said) events.publish(AgentEvent.message(Message.fromJSON(message(contextId, '', said))))
+      else if (chunk) {
+        const artifact = { artifactId: '1', parts: [{ text: chunk }] }
+        events.publish(AgentEvent.artifactUpdate(TaskArtifactUpdateEvent.fromJSON({ taskId, contextId, artifact, append })))
+        append = true
+      }
       else {
         if (status.message) status.message = message(contextId, taskId, [{ text: status.message }])
         const artifact = { artifactId: '1', parts }
         if (isNew) events.publish(AgentEvent.task(Task.fromJSON({ id: taskId, contextId, status, artifacts: parts ? [artifact] : [] })))
         else {
-          events.publish(AgentEvent.artifactUpdate(TaskArtifactUpdateEvent.fromJSON({ taskId, contextId, artifact, lastChunk: true })))
+          if (parts) events.publish(AgentEvent.artifactUpdate(TaskArtifactUpdateEvent.fromJSON({ taskId, contextId, artifact, lastChunk: true })))
           events.publish(AgentEvent.statusUpdate(TaskStatusUpdateEvent.fromJSON({ taskId, contextId, status })))
         }
         isNew = false
@@ -62,7 +74,8 @@ const agent = {
   },
 }
 
-const legacyPart = (part) => (part.text !== undefined ? { kind: 'text', text: part.text }
+const legacyPart = (part) => (part.kind ? part
+  : part.text !== undefined ? { kind: 'text', text: part.text }
   : part.data !== undefined ? { kind: 'data', data: part.data }
   : { kind: 'file', file: { bytes: part.raw, mimeType: part.mediaType, name: part.filename } })
 
@@ -70,8 +83,10 @@ const legacyAgent = {
   async execute({ taskId, contextId, userMessage, task }, events) {
     const given = userMessage.parts
     const say = (parts) => ({ kind: 'message', messageId: crypto.randomUUID(), contextId, role: 'agent', parts: parts.map(legacyPart) })
-    for (const step of work(given[0].text, given[1]?.data, task !== undefined)) {
+    if (task) events.publish(task)
+    for (const step of work(given[0].text, given[1]?.data, task !== undefined, given)) {
       if (step.message) events.publish(say(step.message))
+      else if (step.chunk) events.publish({ kind: 'artifact-update', taskId, contextId, append: true, artifact: { artifactId: '1', parts: [legacyPart({ text: step.chunk })] } })
       else {
         const state = step.status.state.slice('TASK_STATE_'.length).toLowerCase().replace('_', '-')
         const status = { state, ...(step.status.message ? { message: say([{ text: step.status.message }]) } : {}) }

@@ -1,0 +1,138 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Endpoints.A2a;
+
+/// <summary>
+/// Normalizes and validates the parameters of A2A calls. A parameter that A2A defines but this peer does not support is rejected. Fields that A2A does not
+/// define are ignored, as the specification recommends (section 5.7), except in <c>configuration</c>, where each field requests a behavior.
+/// </summary>
+internal static class A2aParameters
+{
+    private static readonly string[] ConfigurationFields =
+    [
+        "acceptedOutputModes",
+        "historyLength",
+        "returnImmediately",
+        "taskPushNotificationConfig",
+        "pushNotificationConfig",
+    ];
+
+    /// <summary>Returns the parameters with camel-case names. ProtoJSON also permits the original field names, such as <c>context_id</c>.</summary>
+    /// <exception cref="A2aException">The parameters name a tenant, or give a field under both of its names.</exception>
+    public static JsonElement Normalize(JsonElement parameters)
+    {
+        if (parameters.FindString("tenant") is { Length: > 0 })
+        {
+            throw Unsupported("'tenant' is not supported. To select an agent, use its URL, /a2a/PEER/NAME.");
+        }
+
+        return parameters.ValueKind == JsonValueKind.Object ? JsonSerializer.SerializeToElement(ToCamelCase(parameters)) : parameters;
+    }
+
+    /// <summary>Validates the options of a SendMessage call.</summary>
+    /// <param name="parameters">The call's parameters.</param>
+    /// <param name="agent">The agent that the URL names, or null.</param>
+    /// <exception cref="A2aException">An option is invalid or unsupported.</exception>
+    public static void ValidateSend(JsonElement parameters, ToolId? agent)
+    {
+        var (message, configuration) = (parameters.FindMember("message") ?? default, parameters.FindMember("configuration") ?? default);
+        if (message.FindString("role") is not (null or "ROLE_USER" or "user"))
+        {
+            throw new A2aException(A2aError.InvalidParams, "Invalid 'message.role': a client's message must have the role ROLE_USER.");
+        }
+
+        if (message.FindMember("referenceTaskIds").EnumerateItems().Any())
+        {
+            throw Unsupported("'message.referenceTaskIds' is not supported. Reuse the earlier task's contextId, or include its result in the message.");
+        }
+
+        if (message.FindMember("extensions").EnumerateItems().Any())
+        {
+            throw Unsupported("'message.extensions' is not supported, because this peer implements no A2A extensions. Omit the field.");
+        }
+
+        if (agent is not null && message.FindString("contextId") is { Length: > 0 and < A2aTaskSubmission.MinUniqueIdLength })
+        {
+            throw new A2aException(
+                A2aError.InvalidParams,
+                $"'message.contextId' must have at least {A2aTaskSubmission.MinUniqueIdLength} characters, "
+                    + "so that the agent's other callers cannot guess it. Use a random UUID."
+            );
+        }
+
+        if (configuration.ValueKind == JsonValueKind.Object)
+        {
+            ValidateConfiguration(configuration);
+        }
+    }
+
+    /// <summary>Reads the maximum number of history messages to return, or null if there is no limit.</summary>
+    /// <exception cref="A2aException">The value is not a non-negative integer.</exception>
+    public static int? ReadHistoryLength(JsonElement parameters) =>
+        A2aTaskService.ReadInteger(parameters, "historyLength") is var length && length is null or >= 0
+            ? length
+            : throw new A2aException(A2aError.InvalidParams, "'historyLength' must not be negative.");
+
+    /// <summary>Reads an optional Boolean parameter. Also accepts a string, because URL query values are strings.</summary>
+    /// <exception cref="A2aException">The value is not a Boolean.</exception>
+    public static bool ReadBoolean(JsonElement parameters, string name) =>
+        parameters.FindMember(name) is { ValueKind: not JsonValueKind.Null } given
+        && (bool.TryParse(given.ToString(), out var value) ? value : throw new A2aException(A2aError.InvalidParams, $"'{name}' must be true or false."));
+
+    /// <summary>Reads an optional timestamp.</summary>
+    /// <exception cref="A2aException">The value is not a timestamp.</exception>
+    public static DateTimeOffset? ReadTimestamp(JsonElement parameters, string name) =>
+        parameters.FindMember(name)?.ToString() is null or ""
+            ? null
+            : parameters.FindTimestamp(name) ?? throw new A2aException(A2aError.InvalidParams, $"'{name}' must be a time such as 2026-01-31T12:00:00Z.");
+
+    private static void ValidateConfiguration(JsonElement configuration)
+    {
+        if (configuration.EnumerateObject().Select(p => p.Name).Except(ConfigurationFields).FirstOrDefault() is { } unknown)
+        {
+            throw Unsupported($"'configuration.{unknown}' is not supported. Supported fields: {string.Join(", ", ConfigurationFields[..^1])}.");
+        }
+
+        _ = ReadHistoryLength(configuration);
+        _ = ReadBoolean(configuration, "returnImmediately");
+        if (configuration.FindMember("acceptedOutputModes").EnumerateItems().ToList() is { Count: > 0 } modes && !modes.Exists(IsTextOrJson))
+        {
+            throw new A2aException(
+                A2aError.ContentTypeNotSupported,
+                "'configuration.acceptedOutputModes' must include text/plain or application/json, because this peer does not convert results."
+            );
+        }
+    }
+
+    private static bool IsTextOrJson(JsonElement mode) =>
+        mode.ToString().ToLower(CultureInfo.InvariantCulture).Split('/', ';') is ["text" or "*" or "json" or "data", ..] or [_, "json" or "*", ..];
+
+    // The names inside data and metadata belong to the client.
+    private static JsonNode? ToCamelCase(JsonElement value)
+    {
+        if (value.ValueKind != JsonValueKind.Object)
+        {
+            return value.ValueKind == JsonValueKind.Array
+                ? new JsonArray([.. value.EnumerateArray().Select(ToCamelCase)])
+                : JsonSerializer.SerializeToNode(value);
+        }
+
+        var json = new JsonObject();
+        foreach (var field in value.EnumerateObject())
+        {
+            var name = string.Concat(field.Name.Split('_').Select((word, i) => i == 0 || word.Length == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..]));
+            if (!json.TryAdd(name, name is "data" or "metadata" ? JsonSerializer.SerializeToNode(field.Value) : ToCamelCase(field.Value)))
+            {
+                throw new A2aException(A2aError.InvalidParams, $"The field '{name}' is given twice. Remove one of its spellings.");
+            }
+        }
+
+        return json;
+    }
+
+    private static A2aException Unsupported(string message) => new(A2aError.UnsupportedOperation, message);
+}
