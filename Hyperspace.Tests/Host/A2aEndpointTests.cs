@@ -97,6 +97,13 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         Assert.Equal(expected, WorkerInput.CreateParameters(schema, input, new WorkOrigin("p")));
     }
 
+    [Fact]
+    public void Files_in_an_answer_reach_the_agent_that_asked()
+    {
+        var answer = Read("""{"parts":[{"text":"here"},{"url":"https://a/b"}]}""").Request.Input;
+        Assert.Equal("""{"files":[{"uri":"https://a/b"}],"message":"here","taskId":"t","contextId":"c"}""", WorkerInput.CreateAnswer("{}", answer, "t", "c"));
+    }
+
     [Theory]
     [InlineData("""{"type":"image","data":"AA==","mimeType":"image/png"}""", """{"raw":"AA==","mediaType":"image/png"}""")]
     [InlineData("""{"type":"resource","resource":{"uri":"file:///my%20notes.md","text":"hi"}}""", """{"raw":"aGk=","filename":"my notes.md"}""")]
@@ -143,7 +150,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [Fact]
     public void Task_updates_contain_the_artifact_and_then_the_final_status()
     {
-        var (working, done) = (View(WorkStatus.Working, null), View(WorkStatus.Completed, """{"n":1}""", "One."));
+        var (working, done) = (View(WorkStatus.Working, null), View(WorkStatus.Completed, """{"n":1}""") with { Text = "One." });
         Assert.Empty(A2aTaskMapper.GetUpdates(working, working));
         var news = A2aTaskMapper.GetUpdates(working, done).ToList();
         Assert.Equal("""[{"text":"One."},{"data":{"n":1}}]""", news[0]["artifactUpdate"]!["artifact"]!["parts"]!.ToJsonString());
@@ -201,10 +208,10 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
 
     private static JsonElement Parse(string json) => JsonSerializer.Deserialize<JsonElement>(json);
 
-    private static TaskView View(WorkStatus status, string? output, string? said = null)
+    private static TaskView View(WorkStatus status, string? output)
     {
         var (none, now) = (Amount.MicroUsdc(0), DateTimeOffset.UnixEpoch);
-        var step = new TaskStepView("task", status, "", new ToolId("p/agent"), 1, none, output, null, said);
+        var step = new TaskStepView("task", status, "", new ToolId("p/agent"), 1, none, output, null, null);
         var request = new TaskRequest("\"x\"", null, null, null, none, TimeSpan.FromHours(1));
         return new TaskView(
             new TaskId("task_1"),

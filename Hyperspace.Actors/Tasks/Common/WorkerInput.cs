@@ -97,7 +97,9 @@ internal static class WorkerInput
     /// <param name="contextId">The worker's id for the conversation, or null.</param>
     public static string CreateAnswer(string previous, string answer, string taskId, string? contextId)
     {
-        var parameters = StrictJson.ParseNode(CreateParameters("""{"properties":{"data":{}}}""", answer, new WorkOrigin("")))!.AsObject();
+        // Only an A2A agent returns a conversation id, and only an A2A agent has a parameter for files.
+        var schema = contextId is null ? """{"properties":{"data":{}}}""" : """{"properties":{"data":{},"files":{}}}""";
+        var parameters = StrictJson.ParseNode(CreateParameters(schema, answer, new WorkOrigin("")))!.AsObject();
         parameters["taskId"] = taskId;
         if (contextId is not null)
         {

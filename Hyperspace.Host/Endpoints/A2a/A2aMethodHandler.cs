@@ -72,7 +72,7 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
         if (before.EndedAt is not null)
         {
             // A resent message can find its task ended.
-            yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(await tasks.GetAsync(before.Id.Value, cancellationToken), historyLength) };
+            yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(before, historyLength) };
             yield break;
         }
 

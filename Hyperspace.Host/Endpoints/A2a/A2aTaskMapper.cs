@@ -114,11 +114,10 @@ internal static class A2aTaskMapper
         return status;
     }
 
-    // Clients deduplicate messages by id, so a question that is asked again needs another id. Each answer adds an attempt or a cost.
+    // Clients deduplicate messages by id, so a question that is asked again needs another id.
     private static string GetStatusMessageId(TaskView task)
     {
-        var round = task.Status == WorkStatus.InputRequired ? $"{task.Questions.Count} {task.Steps.Sum(s => s.Attempts.Count)} {task.Spent}" : "";
-        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(round + CreateStatusParts(task).ToJsonString()));
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{task.QuestionsVersion} {CreateStatusParts(task).ToJsonString()}"));
         return $"{task.Id}-{Convert.ToHexStringLower(hash.AsSpan(0, 8))}";
     }
 
@@ -131,6 +130,12 @@ internal static class A2aTaskMapper
             _ => (task.Error, (string?)null),
         };
         JsonArray parts = string.IsNullOrEmpty(text) ? [] : [new JsonObject { ["text"] = text }];
+        if (task is { Status: WorkStatus.InputRequired, Questions: [var asked, ..] } && task.Steps.FirstOrDefault(s => s.Id == asked.StepId) is { } step)
+        {
+            // The question's text already includes the text blocks.
+            parts = new JsonArray([.. parts.Select(p => p!.DeepClone()), .. step.Blocks.Select(A2aParts.FromBlock).Where(p => !p.ContainsKey("text"))]);
+        }
+
         if (data is not null)
         {
             parts.Add((JsonNode)new JsonObject { ["data"] = StrictJson.ParseNode(data) });
@@ -150,16 +155,7 @@ internal static class A2aTaskMapper
         var parts = new JsonArray([.. task.Blocks.Select(A2aParts.FromBlock)]);
         var output = StrictJson.ParseNode(task.Output ?? "null");
         var isText = output?.GetValueKind() == JsonValueKind.String;
-        if (
-            parts.Count == 0
-            && output is not null
-            && (
-                isText ? output.ToString()
-                : task.Steps is [{ Progress: { } original }] ? original
-                : null
-            )
-                is { } text
-        )
+        if (parts.Count == 0 && (isText ? output!.ToString() : task.Text) is { } text)
         {
             parts.Add((JsonNode)new JsonObject { ["text"] = text });
         }

@@ -14,9 +14,8 @@ namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>Task operations for A2A clients. They act on the same tasks as the <c>recursive.*</c> API methods.</summary>
 /// <param name="actors">The peer's actors.</param>
-/// <param name="watch">The watcher that reads the workers' text output.</param>
 /// <param name="webhooks">The webhooks registered for tasks.</param>
-internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, WebhookNotifier webhooks)
+internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks)
 {
     private const int MaxListedTasks = 10_000;
     private const int DefaultPageSize = 50;
@@ -70,12 +69,12 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
         (await AskAsync<TaskList>(new TaskCommands.List(Limit: MaxListedTasks), RequestTimeout, cancellationToken)).Tasks;
 
     /// <summary>Returns a task's current state.</summary>
-    public async Task<TaskView> GetAsync(string id, CancellationToken cancellationToken) =>
-        await watch.WithWorkerTextAsync(await AskAsync<TaskView>(new TaskCommands.Get(new TaskId(id)), RequestTimeout, cancellationToken), cancellationToken);
+    public Task<TaskView> GetAsync(string id, CancellationToken cancellationToken) =>
+        AskAsync<TaskView>(new TaskCommands.Get(new TaskId(id)), RequestTimeout, cancellationToken);
 
     /// <summary>Waits for a task to end or to require input, and returns its state.</summary>
-    public async Task<TaskView> WaitAsync(TaskId id, CancellationToken cancellationToken) =>
-        await watch.WithWorkerTextAsync(await AskAsync<TaskView>(new TaskCommands.Wait(id), MaxWaitDuration, cancellationToken), cancellationToken);
+    public Task<TaskView> WaitAsync(TaskId id, CancellationToken cancellationToken) =>
+        AskAsync<TaskView>(new TaskCommands.Wait(id), MaxWaitDuration, cancellationToken);
 
     /// <summary>Cancels a task. A task that has already ended is left unchanged.</summary>
     public Task<TaskView> CancelIfRunningAsync(TaskId id, CancellationToken cancellationToken) =>

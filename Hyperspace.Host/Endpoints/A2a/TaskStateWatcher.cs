@@ -3,11 +3,8 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
-using Hyperspace.Host.Api.JsonRpc.Contract;
-using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
@@ -31,44 +28,13 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
         {
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))
             {
-                yield return await WithWorkerTextAsync(view, cancellationToken);
+                yield return view;
             }
         }
         finally
         {
             system.Stop(relay);
         }
-    }
-
-    /// <summary>
-    /// Adds the agent's text reply to a task's state, as the last progress message. An agent can reply with both text and structured data, and A2A can carry
-    /// both. In that case, the task's output holds only the data, so the text is read from the calls recorded in the task's session. Long text is truncated in
-    /// those records.
-    /// </summary>
-    public async Task<TaskView> WithWorkerTextAsync(TaskView task, CancellationToken cancellationToken)
-    {
-        if (task is not { Status: WorkStatus.Completed, Steps: [{ Worker: not null } step], Output: ['{' or '[', ..] })
-        {
-            return task;
-        }
-
-        SessionView session;
-        try
-        {
-            session = await actors.GetSessionAsync($"ses_{task.Id}", cancellationToken);
-        }
-        catch (JsonRpcException)
-        {
-            // The text is optional, so return the task's output without it.
-            return task;
-        }
-
-        return session.Trace.LastOrDefault(t => t.Ok)?.Output is { } text && text.AsSpan().TrimStart() is not ['{' or '[', ..]
-            ? task with
-            {
-                Steps = [step with { Progress = text }],
-            }
-            : task;
     }
 
     private sealed class Relay : HandlerActor

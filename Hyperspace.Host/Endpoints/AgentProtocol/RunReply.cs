@@ -20,10 +20,7 @@ internal static class RunReply
         }
 
         var output = StrictJson.ParseNode(run.Output);
-        var text =
-            output?.GetValueKind() == JsonValueKind.String ? output.GetValue<string>()
-            : run.Steps is [{ Progress: { } progress }] ? progress
-            : run.Output;
+        var text = output?.GetValueKind() == JsonValueKind.String ? output.GetValue<string>() : run.Text ?? run.Output;
         JsonArray blocks = run.Blocks.Count > 0 ? [.. run.Blocks.Select(ToLangChain)] : [CreateTextBlock(text)];
         if (GetData(run) is { } data)
         {
