@@ -127,6 +127,18 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         static A2aError Refuse(JsonElement message, TaskView task) => Assert.Throws<A2aException>(() => A2aTaskSubmission.ParseAnswer(message, task)).Error;
     }
 
+    [Fact]
+    public void Resent_answer_is_not_applied_to_the_next_question()
+    {
+        var (history, first) = (new A2aAnswerHistory(), View(WorkStatus.InputRequired, null) with { QuestionsVersion = 1 });
+        var second = first with { QuestionsVersion = 3 };
+        var yes = Parse("""{"messageId":"0123456789abcdef","parts":[{"text":"yes"}]}""");
+        Assert.False(history.IsResent(yes, first));
+        Assert.False(history.IsResent(yes, first));
+        Assert.True(history.IsResent(yes, second));
+        Assert.False(history.IsResent(Parse("""{"messageId":"fedcba9876543210","parts":[{"text":"yes"}]}"""), second));
+    }
+
     [Theory]
     [InlineData("", 0)]
     [InlineData("""[{"TaskId":"t","Id""", 0)]

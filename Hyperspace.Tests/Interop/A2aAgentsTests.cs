@@ -153,6 +153,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
               "listed": [true],
               "subscribed": ["INPUT_REQUIRED", "COMPLETED"],
               "answered": [true, "COMPLETED", { "text": "Oslo it is." }],
+              "resent": [{ "text": "Oslo it is." }],
               "canceled": ["INPUT_REQUIRED", "CANCELED"]
             }
             """

@@ -69,14 +69,13 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
             ? await GetActiveTaskAsync(GetRequiredId(parameters), cancellationToken)
             : await tasks.SendMessageAsync(parameters, agent, cancellationToken);
         var historyLength = A2aParameters.ReadHistoryLength(parameters.FindMember("configuration") ?? default);
+        yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(before, historyLength) };
         if (before.EndedAt is not null)
         {
             // A resent message can find its task ended.
-            yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(before, historyLength) };
             yield break;
         }
 
-        yield return new JsonObject { ["task"] = A2aTaskMapper.ToJson(before, historyLength) };
         await foreach (var view in watch.WatchAsync(before.Id, cancellationToken))
         {
             var updates = A2aTaskMapper.GetUpdates(before, view).ToList();

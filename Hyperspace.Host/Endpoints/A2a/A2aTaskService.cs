@@ -24,6 +24,7 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
     // The reply arrives only after an initial search for workers.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxWaitDuration = TimeSpan.FromDays(7);
+    private readonly A2aAnswerHistory _answers = new();
     private TaskCompletionSource _nextTaskStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Starts a task for an A2A message. If the message names a task, answers that task's question instead.</summary>
@@ -39,7 +40,7 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
         }
 
         var task = parameters.FindMember("message")?.FindString("taskId") is { Length: > 0 } id
-            ? await AskAsync<TaskView>(A2aTaskSubmission.ParseAnswer(parameters, await GetAsync(id, cancellationToken)), RequestTimeout, cancellationToken)
+            ? await AnswerAsync(parameters, await GetAsync(id, cancellationToken), cancellationToken)
             : await RunAsync(A2aTaskSubmission.Parse(parameters, agent), cancellationToken);
         if (webhook is { ValueKind: not JsonValueKind.Null } given)
         {
@@ -136,6 +137,11 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
                 when int.TryParse(text.GetString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) => value,
             _ => throw new A2aException(A2aError.InvalidParams, $"'{name}' must be an integer."),
         };
+
+    private async Task<TaskView> AnswerAsync(JsonElement parameters, TaskView task, CancellationToken cancellationToken) =>
+        _answers.IsResent(parameters.FindMember("message") ?? default, task)
+            ? task
+            : await AskAsync<TaskView>(A2aTaskSubmission.ParseAnswer(parameters, task), RequestTimeout, cancellationToken);
 
     private static bool BelongsToContext(string contextId, TaskEntry task) =>
         task.Id.Value.StartsWith(A2aTaskSubmission.GetTaskIdPrefix(contextId), StringComparison.Ordinal)

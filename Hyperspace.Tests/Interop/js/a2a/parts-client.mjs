@@ -20,8 +20,10 @@ seen.asked = [stateOf(asked), asked.status.message.parts[0].content.value]
 seen.listed = (await client.listTasks({ contextId: asked.contextId, status: TaskState.TASK_STATE_INPUT_REQUIRED })).tasks.map((t) => t.id === asked.id)
 const updates = client.resubscribeTask({ id: asked.id })
 seen.subscribed = [stateOf((await updates.next()).value.payload.value)]
-const answered = await client.sendMessage(say([{ text: 'Oslo' }], asked.id))
+const answer = say([{ text: 'Oslo' }], asked.id)
+const answered = await client.sendMessage(answer)
 seen.answered = [answered.id === asked.id, stateOf(answered), ...partsOf(answered)]
+seen.resent = partsOf(await client.sendMessage(answer))
 for await (const { payload } of updates) if (payload.value.status) seen.subscribed[1] = stateOf(payload.value)
 
 let last
