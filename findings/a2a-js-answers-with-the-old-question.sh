@@ -20,7 +20,8 @@ const agent = {
 };
 const server = new DefaultRequestHandler(AgentCard.fromJSON({ name: 'a', capabilities: { streaming: true } }), new InMemoryTaskStore(), agent);
 const context = new ServerCallContext();
-const say = (taskId, configuration) => SendMessageRequest.fromJSON({ message: { messageId: crypto.randomUUID(), taskId, parts: [{ text: 'x' }] }, configuration });
+const say = (taskId, configuration) =>
+  SendMessageRequest.fromJSON({ message: { messageId: crypto.randomUUID(), taskId, parts: [{ text: 'x' }] }, configuration });
 const ask = async () => (await server.sendMessage(say(), context)).id;
 const stream = async () => {
   const states = [];

@@ -86,7 +86,8 @@ const legacyAgent = {
     if (task) events.publish(task)
     for (const step of work(given[0].text, given[1]?.data, task !== undefined, given)) {
       if (step.message) events.publish(say(step.message))
-      else if (step.chunk) events.publish({ kind: 'artifact-update', taskId, contextId, append: true, artifact: { artifactId: '1', parts: [legacyPart({ text: step.chunk })] } })
+      else if (step.chunk)
+        events.publish({ kind: 'artifact-update', taskId, contextId, append: true, artifact: { artifactId: '1', parts: [legacyPart({ text: step.chunk })] } })
       else {
         const state = step.status.state.slice('TASK_STATE_'.length).toLowerCase().replace('_', '-')
         const status = { state, ...(step.status.message ? { message: say([{ text: step.status.message }]) } : {}) }

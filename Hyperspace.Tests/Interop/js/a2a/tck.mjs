@@ -62,7 +62,11 @@ const agentCard = {
 const requestHandler = new DefaultRequestHandler(AgentCard.fromJSON(agentCard), new InMemoryTaskStore(), agent)
 app.use(jsonRpcHandler({ requestHandler, userBuilder: UserBuilder.noAuthentication }))
 const call = { jsonrpc: '2.0', id: 1, method: 'bridge.announceA2AAgent', params: { agentCard, price: 0 } }
-const announced = await fetch(new URL('rpc', peer), { method: 'POST', headers: { authorization, 'content-type': 'application/json' }, body: JSON.stringify(call) })
+const announced = await fetch(new URL('rpc', peer), {
+  method: 'POST',
+  headers: { authorization, 'content-type': 'application/json' },
+  body: JSON.stringify(call),
+})
 const { toolId } = (await announced.json()).result
 
 // The kit reuses each messageId in many tests, and a peer treats a repeated message as a retry. The counter makes each message distinct.
