@@ -8,13 +8,16 @@ namespace Hyperspace.Actors.Indexing;
 /// </summary>
 internal sealed class IndexStore
 {
-    // Bounds the cost of a write, because each check scans all term lists.
+    // Bounds the cost of a write, because each check scans the term lists of a prefix.
     private const int MaxCheckedTerms = 8;
 
     private readonly Dictionary<ulong, Stored> _byId = [];
     private readonly Dictionary<(string, PeerId, IndexKey, string), Stored> _byIdentity = [];
     private readonly Dictionary<IndexKey, List<Stored>> _byKey = [];
     private readonly List<Stored> _termLists = [];
+
+    // Filled on first use, because most prefixes of a term list belong to other shards.
+    private readonly Dictionary<IndexKey, List<Stored>> _termListsByPrefix = [];
     private readonly Dictionary<IndexKind, long> _bytes = new(ReferenceEqualityComparer.Instance);
     private ulong _arrivals;
 
@@ -47,6 +50,7 @@ internal sealed class IndexStore
         _bytes[entry.Kind] = _bytes.GetValueOrDefault(entry.Kind) + entry.Envelope.Bytes.Length;
         var list = entry.IsTermList ? _termLists : _byKey.GetValueOrDefault(entry.Placement.Key) ?? (_byKey[entry.Placement.Key] = []);
         list.Add(stored);
+        UpdatePrefixes(stored, static (lists, added) => lists.Add(added));
         if (list.Count > entry.Kind.MaxRecordsPerKey)
         {
             EnforceKeyLimit(stored, list, isInShard);
@@ -72,7 +76,7 @@ internal sealed class IndexStore
     public IEnumerable<TermPosting> Search(IndexKey prefix, DateTimeOffset now)
     {
         var (postings, counts) = (new List<(int Turn, TermPosting TermPosting)>(), new Dictionary<IndexKey, int>());
-        foreach (var stored in _termLists)
+        foreach (var stored in GetTermLists(prefix))
         {
             foreach (var term in stored.Entry.ExpiresAt > now ? stored.Entry.GetTerms(prefix) : [])
             {
@@ -88,6 +92,20 @@ internal sealed class IndexStore
         _byId.Values.Where(stored => stored.Arrival > cursor).OrderBy(stored => stored.Arrival).Select(stored => (stored.Entry, stored.Arrival));
 
     public void RemoveExpired(DateTimeOffset now) => _byId.Values.Where(stored => stored.Entry.ExpiresAt <= now).ToList().ForEach(Remove);
+
+    private List<Stored> GetTermLists(IndexKey prefix) =>
+        _termListsByPrefix.GetValueOrDefault(prefix) ?? (_termListsByPrefix[prefix] = _termLists.FindAll(stored => !stored.Entry.GetTerms(prefix).IsEmpty));
+
+    private void UpdatePrefixes(Stored stored, Action<List<Stored>, Stored> update)
+    {
+        foreach (var prefix in stored.Entry.IsTermList ? stored.Entry.Positions : [])
+        {
+            if (_termListsByPrefix.TryGetValue(prefix, out var lists))
+            {
+                update(lists, stored);
+            }
+        }
+    }
 
     // Scans the whole store, and therefore frees enough space for many further records.
     private void FreeSpace(IndexEntry added)
@@ -116,7 +134,7 @@ internal sealed class IndexStore
         }
 
         // A term list is worth its space if one of its terms in this shard is not yet common.
-        List<Stored> GetRivals(IndexKey term) => [.. list.Where(other => other.IsKind(entry) && other.Entry.HasTerm(term))];
+        List<Stored> GetRivals(IndexKey term) => GetTermLists(term.Prefix).FindAll(other => other.IsKind(entry) && other.Entry.HasTerm(term));
         var terms = entry.Terms.Where(term => isInShard(term.Prefix)).Take(MaxCheckedTerms).ToList();
         if (terms.Count > 0 && terms.TrueForAll(term => GetRivals(term).Count > limit))
         {
@@ -144,6 +162,7 @@ internal sealed class IndexStore
         _bytes[entry.Kind] -= stored.Size;
         var list = entry.IsTermList ? _termLists : _byKey[entry.Placement.Key];
         list.Remove(stored);
+        UpdatePrefixes(stored, static (lists, removed) => lists.Remove(removed));
         if (list.Count == 0 && !entry.IsTermList)
         {
             _byKey.Remove(entry.Placement.Key);
