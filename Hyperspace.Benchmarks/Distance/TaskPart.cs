@@ -104,7 +104,12 @@ internal sealed class TaskPart : IDistancePart
                     async (worker, i) =>
                     {
                         await WaitUntilFoundAsync(trial, worker.Peer);
-                        var step = new JsonObject { ["id"] = "only", ["tool"] = _workers[1 - i].ToolId };
+                        var step = new JsonObject
+                        {
+                            ["id"] = "only",
+                            ["tool"] = _workers[1 - i].ToolId,
+                            ["input"] = new JsonObject { ["message"] = "Warm up." },
+                        };
                         await DelegateAsync(worker.Peer, new JsonObject { ["plan"] = new JsonObject { ["steps"] = new JsonArray(step) } });
                     }
                 )
