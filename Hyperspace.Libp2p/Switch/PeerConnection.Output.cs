@@ -22,6 +22,12 @@ internal sealed partial class PeerConnection
     /// </summary>
     private static readonly TimeSpan BurstThreshold = TimeSpan.FromMicroseconds(15);
 
+    /// <summary>The shortest round trip at which the first sends of a connection are batched.</summary>
+    private static readonly TimeSpan MinBatchingRoundTrip = TimeSpan.FromMilliseconds(30);
+
+    /// <summary>The time for which each send in a connection's first round trip waits for further frames.</summary>
+    internal static readonly TimeSpan InitialBatchDelay = TimeSpan.FromMilliseconds(4);
+
     private readonly Queue<TaskCompletionSource> _waitingWriters = new();
     private NoiseFrameWriter _pending = new();
     private NoiseFrameWriter _spare = new();
@@ -137,6 +143,13 @@ internal sealed partial class PeerConnection
     {
         try
         {
+            // Linux counts its initial congestion window in packets, whatever their size. Ten small frames, each sent alone, would delay the first response
+            // by a round trip.
+            if (!IsLoopback && !IsRelayed && _upgraded.HandshakeRoundTrip >= MinBatchingRoundTrip && Now < _upgraded.HandshakeRoundTrip)
+            {
+                await Task.Delay(InitialBatchDelay, _time, ClosedToken).ConfigureAwait(false);
+            }
+
             while (true)
             {
                 NoiseFrameWriter batch;

@@ -22,7 +22,7 @@ public sealed class RoundTripTests : IAsyncLifetime
     private static readonly Multiaddr CallerAddress = Multiaddr.Parse("/ip4/11.1.0.1/udp/4001");
     private static readonly Multiaddr CalleeAddress = Multiaddr.Parse("/ip4/11.1.0.2/udp/4001");
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly Clock _time = new();
     private readonly MemoryTransport.Network _network = new();
     private readonly SteppedLink _link = new();
     private readonly SteppedLink _secondLink = new();
@@ -72,6 +72,32 @@ public sealed class RoundTripTests : IAsyncLifetime
         _link.Up.Hold();
         _link.Down.Deliver();
         Assert.Equal(1, await call);
+    }
+
+    [Fact]
+    public async Task Small_writes_in_the_first_round_trip_leave_in_one_packet()
+    {
+        _time.HoldsBatches = true;
+        _link.Down.Hold();
+        var dial = _caller.Switch.DialAsync(CalleeAddress.WithPeer(_callee.PeerId));
+        await Eventually.TrueAsync(() => _link.Down.WrittenBytes > MultistreamBytes);
+        _time.Advance(RoundTrip);
+        _link.Down.Deliver(thenHold: true);
+        await dial;
+        var (writes, bytes) = (_link.Up.Writes, _link.Up.WrittenBytes);
+
+        await using var stream = await _caller.Switch.OpenStreamAsync(_callee.PeerId, [RpcService.ProtocolId]);
+        for (var i = 0; i < 20; i++)
+        {
+            await stream.WriteAsync(new byte[50]);
+        }
+
+        Assert.Equal(writes, _link.Up.Writes);
+        _time.ReleaseBatches();
+        await Eventually.TrueAsync(() => _link.Up.WrittenBytes > bytes + 1000);
+
+        // Identify may add a packet.
+        Assert.InRange(_link.Up.Writes - writes, 1, 3);
     }
 
     [Theory]
@@ -279,5 +305,33 @@ public sealed class RoundTripTests : IAsyncLifetime
         peer.Switch.AddTransport(new MemoryTransport(_network));
         await peer.Switch.ListenAsync(address);
         return peer;
+    }
+
+    /// <summary>A fake clock on which the batching delay of a new connection passes by itself, unless a test holds it.</summary>
+    private sealed class Clock : FakeTimeProvider
+    {
+        private readonly Lock _gate = new();
+
+        public bool HoldsBatches { get; set; }
+
+        public void ReleaseBatches()
+        {
+            lock (_gate)
+            {
+                HoldsBatches = false;
+            }
+
+            Advance(PeerConnection.InitialBatchDelay);
+        }
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            lock (_gate)
+            {
+                return dueTime == PeerConnection.InitialBatchDelay && !HoldsBatches
+                    ? System.CreateTimer(callback, state, dueTime, period)
+                    : base.CreateTimer(callback, state, dueTime, period);
+            }
+        }
     }
 }

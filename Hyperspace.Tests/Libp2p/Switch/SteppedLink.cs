@@ -22,6 +22,7 @@ internal sealed class SteppedLink
         private readonly List<byte[]> _held = [];
         private bool _isHolding;
         private bool _isClosed;
+        private int _writes;
         private long _writtenBytes;
         private long _deliveredBytes;
         private long _processedBytes;
@@ -30,6 +31,8 @@ internal sealed class SteppedLink
 
         /// <summary>Whether the receiver has processed all delivered bytes and is reading again.</summary>
         public bool IsIdle => Interlocked.Read(ref _processedBytes) == Interlocked.Read(ref _deliveredBytes);
+
+        public int Writes => Volatile.Read(ref _writes);
 
         public long WrittenBytes => Interlocked.Read(ref _writtenBytes);
 
@@ -51,6 +54,7 @@ internal sealed class SteppedLink
             lock (_gate)
             {
                 _held.Add(bytes);
+                Interlocked.Increment(ref _writes);
                 Interlocked.Add(ref _writtenBytes, bytes.Length);
                 if (!_isHolding)
                 {
