@@ -7,7 +7,8 @@ namespace Hyperspace.Benchmarks;
 internal static class SimNetworkCommand
 {
     // Gives every size a similar number of searches and run time.
-    private const double PeerHours = 2400;
+    private const double PeerHours = 10_000;
+    private const double MinHours = 0.5;
 
     public static Command Create(Option<bool> json)
     {
@@ -17,7 +18,7 @@ internal static class SimNetworkCommand
             DefaultValueFactory = _ => [100, 1000, 10_000],
             AllowMultipleArgumentsPerToken = true,
         };
-        var hours = new Option<double?>("--hours") { Description = "The duration, in virtual hours (default: 24, or less for more than 100 peers)." };
+        var hours = new Option<double?>("--hours") { Description = "The duration, in virtual hours (default: from 24 for 100 peers to 0.5 for 100,000)." };
         var reachable = new Option<double>("--reachable") { Description = "The fraction of peers that are index peers.", DefaultValueFactory = _ => 0.1 };
         var dropping = new Option<double>("--dropping") { Description = "The fraction of index peers that drop requests." };
         var churn = new Option<double>("--churn") { Description = "The fraction of peers that are replaced per hour.", DefaultValueFactory = _ => 0.1 };
@@ -54,7 +55,7 @@ internal static class SimNetworkCommand
                 .GetValue(peers)!
                 .Select(count => new NetworkSettings(
                     count,
-                    parsed.GetValue(hours) ?? Math.Min(24, PeerHours / count),
+                    parsed.GetValue(hours) ?? Math.Clamp(PeerHours / count, MinHours, 24),
                     parsed.GetValue(reachable),
                     parsed.GetValue(dropping),
                     parsed.GetValue(churn),

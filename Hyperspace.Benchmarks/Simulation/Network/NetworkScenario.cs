@@ -81,14 +81,16 @@ internal sealed class NetworkScenario
         }
 
         SimulatedPeer[] sorted = [.. _servers.OrderBy(peer => peer.Self.DhtPosition)];
+        var shards = sorted.ToDictionary(server => server, server => server.Node.GetShard());
+        var replicasByKey = new Dictionary<IndexKey, SimulatedPeer[]>();
         foreach (var seller in _sellers)
         {
             foreach (var entry in _workload.CreateOffer(seller).Concat(_workload.CreateHistory(seller)))
             {
-                var replicas = entry.Positions.SelectMany(position => GetClosest(sorted, position.Value, IndexLimits.Replicas)).Distinct();
+                var replicas = entry.Positions.SelectMany(GetReplicas).Distinct();
                 foreach (var replica in replicas.Where(replica => replica.Behavior == IndexBehavior.Honest))
                 {
-                    replica.Node.Accept(entry, entry.Envelope.Author, replica.Node.GetShard());
+                    replica.Node.Accept(entry, entry.Envelope.Author, shards[replica]);
                 }
             }
 
@@ -96,6 +98,9 @@ internal sealed class NetworkScenario
         }
 
         _online.ForEach(peer => _index.Start(peer, isNew: false));
+
+        SimulatedPeer[] GetReplicas(IndexKey key) =>
+            replicasByKey.GetValueOrDefault(key) ?? (replicasByKey[key] = [.. GetClosest(sorted, key.Value, IndexLimits.Replicas)]);
     }
 
     // A server has full buckets. A client knows only the servers that its lookups have met.
