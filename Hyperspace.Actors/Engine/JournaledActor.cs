@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Cluster.Sharding;
 using Akka.Event;
 using Akka.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
@@ -18,6 +19,9 @@ internal abstract class JournaledActor : PersistentActor
     // The caller that is waiting for PersistFor, and the number of events not yet written.
     private IActorRef? _replyTo;
     private int _pendingEvents;
+
+    // Returns the reply to a command while the entity is being deleted, or null for other messages.
+    private Func<object, Refusal?>? _refuseExpired;
 
     /// <summary>Initializes a persistent actor that uses the given journal.</summary>
     /// <param name="persistenceId">The actor's persistence id. It is stored in the journal and must never change.</param>
@@ -62,7 +66,16 @@ internal abstract class JournaledActor : PersistentActor
     /// <summary>Registers <paramref name="handler"/> for events or snapshots of a type during recovery.</summary>
     protected void Recover<T>(Action<T> handler) => _recovery.Add(handler);
 
-    protected sealed override bool ReceiveCommand(object message) => _commands.Handle(message);
+    protected sealed override bool ReceiveCommand(object message)
+    {
+        if (_refuseExpired?.Invoke(message) is not { } refusal)
+        {
+            return _commands.Handle(message);
+        }
+
+        Sender.Tell(refusal);
+        return true;
+    }
 
     protected sealed override bool ReceiveRecover(object message) => _recovery.Handle(message);
 
@@ -97,6 +110,25 @@ internal abstract class JournaledActor : PersistentActor
         {
             SaveSnapshot(snapshot());
         }
+    }
+
+    /// <summary>
+    /// Handles an <see cref="IExpireCommand"/>. If the entity can expire, it refuses every <typeparamref name="TCommand"/> with <paramref name="notFound"/>
+    /// from now on. The next <see cref="IExpireCommand"/> passivates it.
+    /// </summary>
+    protected void Expire<TCommand>(IExpireCommand command, bool canExpire, Refusal notFound)
+    {
+        var expires = _refuseExpired is null && canExpire && LastSequenceNr == command.SequenceNr;
+        if (expires)
+        {
+            _refuseExpired = message => message is TCommand and not IExpireCommand ? notFound : null;
+        }
+        else if (_refuseExpired is not null)
+        {
+            Context.Parent.Tell(new Passivate(StopEntity.Instance));
+        }
+
+        Sender.Tell(new ExpiryDecision(expires));
     }
 
     /// <summary>Called after a snapshot was saved or could not be saved.</summary>

@@ -52,6 +52,8 @@ public enum DataFileUses
 /// <param name="Kind">The kind of the entry.</param>
 public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None, DataFileKind Kind = DataFileKind.File)
 {
+    private const string RotatedSuffix = ".1";
+
     /// <summary>
     /// A function that creates the key file in a data directory if the file is missing. It is called before keys are exported to other processes. Without this
     /// step, each process would create a different key on first use.
@@ -64,6 +66,9 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// </summary>
     public int FormatVersion { get; init; }
 
+    /// <summary>The size above which a log file is rotated, in bytes, or 0 if the file is not a log. One previous file is kept.</summary>
+    public long MaxLogBytes { get; init; }
+
     /// <summary>Whether the entry is a SQLite database.</summary>
     public bool IsSqlite => Kind is DataFileKind.Database or DataFileKind.Journal;
 
@@ -71,4 +76,26 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// A function that returns the tables in this file that are also stored in PostgreSQL. The property is null if the file has no such tables.
     /// </summary>
     internal Func<SharedStore>? SharedTables { get; init; }
+
+    /// <summary>Returns the size of the entry in bytes, including a database's write-ahead log and a log's previous file.</summary>
+    internal long Measure(string dataDirectory)
+    {
+        var path = Path.Combine(dataDirectory, Name);
+        var files =
+            Kind != DataFileKind.Folder ? [path, path + "-wal", path + "-shm", path + RotatedSuffix]
+            : Directory.Exists(path) ? Directory.GetFiles(path)
+            : [];
+        return files.Sum(file => new FileInfo(file) is { Exists: true } info ? info.Length : 0);
+    }
+
+    /// <summary>Rotates a log that exceeds <see cref="MaxLogBytes"/>. The file is copied and truncated, because its writer keeps it open.</summary>
+    internal void Rotate(string dataDirectory)
+    {
+        if (new FileInfo(Path.Combine(dataDirectory, Name)) is { Exists: true } log && log.Length > MaxLogBytes)
+        {
+            using var file = log.Open(FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            log.CopyTo(log.FullName + RotatedSuffix, overwrite: true);
+            file.SetLength(0);
+        }
+    }
 }

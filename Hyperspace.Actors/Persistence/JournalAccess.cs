@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Postgres;
@@ -27,6 +28,16 @@ public static class JournalAccess
     /// <summary>Opens a peer's journal for reading concurrently with its writer.</summary>
     internal static IJournalReader OpenReader(PeerOptions options, string journal) =>
         options.Database is { } database ? PostgresJournals.Read(database, journal) : new JournalReader(GetFilePath(options, journal));
+
+    /// <summary>Opens a running peer's journal for retention.</summary>
+    internal static JournalTables OpenTables(ActorSystem system, PeerOptions options, string journal) =>
+        options.Database is { } database
+            ? new PostgresJournalTables(system, journal, database)
+            : new SqliteJournalTables(system, journal, GetFilePath(options, journal));
+
+    /// <summary>Returns the size of each PostgreSQL table in bytes. The result is empty if the peer has no database or cannot reach it.</summary>
+    internal static IReadOnlyList<(string Name, long Bytes)> MeasureDatabase(PeerOptions options) =>
+        options.Database is { } database ? PostgresJournals.MeasureTables(database) : [];
 
     private static string GetFilePath(PeerOptions options, string journal) =>
         Path.Combine(options.DataDirectory, journal == Journals.Payments ? SqliteJournals.PaymentsFile : SqliteJournals.DefaultFile);

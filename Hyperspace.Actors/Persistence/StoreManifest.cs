@@ -4,8 +4,8 @@ using Hyperspace.Actors.Persistence.SharedTables;
 namespace Hyperspace.Actors.Persistence;
 
 /// <summary>
-/// Declares the files, keys and journal formats of a component. Backup, key export, failover and the <c>doctor</c> command use the manifests to find the files
-/// that they must handle. Journal formats and shared tables are declared as functions, so that they are not initialized just because a manifest is read.
+/// Declares the files, keys, journal formats and retention rules of a component. Backup, key export, failover, retention and the <c>doctor</c> command use the
+/// manifests to find the data that they must handle. Formats, rules and shared tables are declared as functions, so that reading a manifest is cheap.
 /// </summary>
 /// <param name="Files">The component's files and folders in the data directory.</param>
 public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
@@ -16,9 +16,16 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
     /// </summary>
     internal IReadOnlyList<(string Name, Func<JournalFormat> GetFormat)> JournalFormats { get; init; } = [];
 
+    /// <summary>A function that returns the rules for removing the component's old events. Events without a rule are kept.</summary>
+    internal Func<IEnumerable<RetentionRule>> GetRetentionRules { get; init; } = () => [];
+
     /// <summary>Merges manifests into a single manifest, preserving their order.</summary>
     public static StoreManifest Combine(params IReadOnlyList<StoreManifest> manifests) =>
-        new([.. manifests.SelectMany(manifest => manifest.Files)]) { JournalFormats = [.. manifests.SelectMany(manifest => manifest.JournalFormats)] };
+        new([.. manifests.SelectMany(manifest => manifest.Files)])
+        {
+            JournalFormats = [.. manifests.SelectMany(manifest => manifest.JournalFormats)],
+            GetRetentionRules = () => manifests.SelectMany(manifest => manifest.GetRetentionRules()),
+        };
 
     /// <summary>
     /// Returns the files and folders that an operation, such as backup, includes. They are ordered by kind and then in the order of declaration.

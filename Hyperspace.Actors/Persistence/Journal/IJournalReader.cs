@@ -27,4 +27,7 @@ internal interface IJournalReader : IDisposable
 
     /// <summary>Returns the event at the given position, or null if there is none.</summary>
     JournalRow? Find(long ordering);
+
+    /// <summary>Returns the newest snapshot of a persistence id in serialized form, or null if there is none.</summary>
+    (string Manifest, byte[] Payload)? ReadSnapshot(string persistenceId);
 }

@@ -24,8 +24,10 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore defaultStore
     public int MaxFailures { get; init; } = 10;
 
     /// <summary>Returns the store for a journal or snapshot plugin, given the plugin's configuration.</summary>
-    public static TStore For(ActorSystem system, Config plugin) =>
-        system.Settings.Setup.Get<JournalStores<TStore>>().Value.GetStore(plugin.GetString(PluginId));
+    public static TStore For(ActorSystem system, Config plugin) => For(system, plugin.GetString(PluginId));
+
+    /// <summary>Returns the store for a plugin id from <see cref="Journals"/>.</summary>
+    public static TStore For(ActorSystem system, string pluginId) => system.Settings.Setup.Get<JournalStores<TStore>>().Value.GetStore(pluginId);
 
     /// <summary>Registers the journal and snapshot plugins. The stores are disposed after the actor system terminates.</summary>
     public AkkaConfigurationBuilder AddTo<TJournal, TSnapshots>(AkkaConfigurationBuilder builder)

@@ -80,4 +80,7 @@ public static class SerializerIds
 
     /// <summary>The serializer for the totals of the daily quotas.</summary>
     public const int Quotas = 5014;
+
+    /// <summary>The serializer for the state of retention.</summary>
+    public const int Retention = 5017;
 }

@@ -46,6 +46,16 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
 
     public JournalRow? Find(long ordering) => Rows($"SELECT {Columns} FROM {_events} WHERE ordering = $1", ordering) is [var row] ? row : null;
 
+    public (string Manifest, byte[] Payload)? ReadSnapshot(string persistenceId) =>
+        Query(
+            $"SELECT manifest, snapshot FROM {PostgresSchema.GetSnapshotTable(journal)} WHERE persistence_id = $1 ORDER BY sequence_number DESC LIMIT 1",
+            row => (row.GetString(0), row.GetFieldValue<byte[]>(1)),
+            persistenceId
+        )
+            is [var snapshot]
+            ? snapshot
+            : null;
+
     public void Dispose() { }
 
     private List<JournalRow> Page(long ordering, int limit, long last) =>

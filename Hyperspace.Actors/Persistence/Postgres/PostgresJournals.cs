@@ -25,6 +25,33 @@ internal static class PostgresJournals
     public static IJournalReader Read(DatabaseOptions database, string journal) =>
         new PostgresJournalReader(PostgresConnection.BuildConnectionString(database.Url), journal);
 
+    /// <summary>Returns the size of each table with its indexes in bytes, or nothing if the database is unreachable.</summary>
+    public static IReadOnlyList<(string Name, long Bytes)> MeasureTables(DatabaseOptions database)
+    {
+        try
+        {
+            using var open = new NpgsqlConnection(PostgresConnection.BuildConnectionString(database.Url, timeoutSeconds: 1));
+            open.Open();
+            using var command = open.Command(
+                "SELECT relname::text, coalesce(pg_total_relation_size(oid), 0) FROM pg_class "
+                    + "WHERE relkind = 'r' AND relnamespace = to_regnamespace('hyperspace')"
+            );
+            using var rows = command.ExecuteReader();
+            var tables = new List<(string, long)>();
+            while (rows.Read())
+            {
+                tables.Add((rows.GetString(0), rows.GetInt64(1)));
+            }
+
+            return tables;
+        }
+        catch (NpgsqlException)
+        {
+            // The journal's health check reports the outage.
+            return [];
+        }
+    }
+
     /// <summary>Returns the reason why the database cannot be written right now, or null if it is writable.</summary>
     public static string? WhyNotWritable(DatabaseOptions database)
     {

@@ -92,6 +92,16 @@ internal sealed class JournalReader : IJournalReader
         return ReadRows(command) is [var row] ? row : null;
     }
 
+    public (string Manifest, byte[] Payload)? ReadSnapshot(string persistenceId)
+    {
+        using var command = _connection.Command(
+            "SELECT manifest, snapshot FROM snapshot WHERE persistence_id = $id ORDER BY sequence_number DESC LIMIT 1",
+            ("$id", persistenceId)
+        );
+        using var row = command.ExecuteReader();
+        return row.Read() ? (row.GetString(0), row.GetFieldValue<byte[]>(1)) : null;
+    }
+
     public void Dispose() => _connection.Dispose();
 
     private List<JournalRow> ReadRows(SqliteCommand command)

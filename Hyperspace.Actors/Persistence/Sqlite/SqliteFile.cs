@@ -11,21 +11,27 @@ internal static class SqliteFile
     /// <summary>The path of an in-memory database, which is discarded when its connection closes.</summary>
     public const string InMemory = ":memory:";
 
+    /// <summary>The query for the size of a file's free pages, in bytes.</summary>
+    public const string FreeBytesQuery = "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size";
+
     /// <summary>Opens or creates a file that only its owner can read. A power failure may lose the latest commits but does not corrupt the file.</summary>
     /// <param name="path">The path of the file, or <see cref="InMemory"/>.</param>
     /// <param name="schema">The SQL that creates any missing tables.</param>
+    /// <param name="canShrink">Whether a new file supports <c>PRAGMA incremental_vacuum</c>.</param>
     /// <exception cref="SqliteException">The file cannot be opened. Use <see cref="IsCorruption"/> to detect corruption.</exception>
-    public static SqliteConnection Open(string path, string schema = "")
+    public static SqliteConnection Open(string path, string schema = "", bool canShrink = false)
     {
         if (path != InMemory)
         {
             SqliteJournals.RestrictToOwner(path);
         }
 
+        // The mode can be set only before the first page is written.
+        var vacuum = canShrink && new FileInfo(path) is { Exists: true, Length: 0 } ? "PRAGMA auto_vacuum=INCREMENTAL;" : "";
         return Connect(
             path,
             SqliteOpenMode.ReadWriteCreate,
-            $"{SqliteJournals.BusyTimeoutPragma}; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; {schema}"
+            $"{SqliteJournals.BusyTimeoutPragma}; {vacuum} PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; {schema}"
         );
     }
 
@@ -68,6 +74,33 @@ internal static class SqliteFile
         if (new FileInfo(connection.DataSource + "-wal") is { Exists: true } log && log.Length > maxBytes)
         {
             connection.Execute($"PRAGMA busy_timeout=0; PRAGMA wal_checkpoint(TRUNCATE); {SqliteJournals.BusyTimeoutPragma}");
+        }
+    }
+
+    /// <summary>Returns the size of the file's free pages, in bytes.</summary>
+    public static long GetFreeBytes(this SqliteConnection connection)
+    {
+        using var command = connection.Command(FreeBytesQuery);
+        return (long)command.ExecuteScalar()!;
+    }
+
+    /// <summary>
+    /// Rewrites a file from an earlier version so that it can shrink, if a quarter of it is free and its content is at most <paramref name="maxBytes"/>. The
+    /// file is locked meanwhile.
+    /// </summary>
+    public static void EnableShrinking(this SqliteConnection connection, long maxBytes)
+    {
+        using var command = connection.Command(
+            """
+            SELECT auto_vacuum = 0 AND freelist_count * 4 > page_count AND (page_count - freelist_count) * page_size <= $max
+            FROM pragma_auto_vacuum, pragma_freelist_count, pragma_page_count, pragma_page_size
+            """,
+            ("$max", maxBytes)
+        );
+        if (command.ExecuteScalar() is 1L)
+        {
+            connection.Execute("PRAGMA auto_vacuum=INCREMENTAL; VACUUM");
+            connection.TruncateLog(0);
         }
     }
 

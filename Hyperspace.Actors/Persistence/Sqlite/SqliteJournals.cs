@@ -50,7 +50,7 @@ internal static class SqliteJournals
     internal static SqliteConnection Open(string dataDirectory, string journal)
     {
         var (file, synchronous) = journal == Journals.Payments ? (PaymentsFile, "FULL") : (DefaultFile, "NORMAL");
-        return SqliteFile.Open(Path.Combine(dataDirectory, file), $"PRAGMA synchronous={synchronous}");
+        return SqliteFile.Open(Path.Combine(dataDirectory, file), $"PRAGMA synchronous={synchronous}", canShrink: true);
     }
 
     /// <summary>Returns the SQL that creates any missing tables in a journal file.</summary>
@@ -62,6 +62,15 @@ internal static class SqliteJournals
         // Open the file now, so that an unusable file is reported before any actor starts.
         using var file = Open(dataDirectory, journal);
         file.Execute(GetSchema(journal));
+        try
+        {
+            file.EnableShrinking(long.MaxValue);
+        }
+        catch (SqliteException e) when (!SqliteFile.IsCorruption(e))
+        {
+            // The copy needs free disk space and the write lock. Without them the file is unchanged, and it reuses its free pages.
+        }
+
         return new SqliteStore(() => new SqliteStatements(Open(dataDirectory, journal)), isSynced: journal == Journals.Payments);
     }
 

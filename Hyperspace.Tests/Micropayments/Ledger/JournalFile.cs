@@ -27,6 +27,7 @@ internal sealed class JournalFile : IDisposable
               manifest NVarChar(500) NULL, identifier INTEGER NULL, writer_uuid NVarChar(128) NULL)
             """
         );
+        Run(SqliteSnapshots.Schema);
     }
 
     public string Directory { get; }

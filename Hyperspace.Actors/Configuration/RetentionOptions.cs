@@ -1,0 +1,20 @@
+namespace Hyperspace.Actors.Configuration;
+
+/// <summary>Options for deleting old records. Notes, lessons, exemplars and account balances never expire.</summary>
+public sealed record RetentionOptions
+{
+    /// <summary>
+    /// The retention period of trace payloads, idle sessions and ended tasks, or <see cref="TimeSpan.MaxValue"/> for no limit. The default is 30 days.
+    /// </summary>
+    public TimeSpan Traces { get; init; } = TimeSpan.FromDays(30);
+
+    /// <summary>
+    /// The time after which individual payments are compacted into totals, or <see cref="TimeSpan.MaxValue"/> for no limit. The default is 90 days.
+    /// </summary>
+    public TimeSpan Ledger { get; init; } = TimeSpan.FromDays(90);
+
+    /// <summary>
+    /// The size of all stores above which <see cref="Traces"/> is shortened, in bytes, or <see cref="long.MaxValue"/> for no limit. The default is 10 GB.
+    /// </summary>
+    public long MaxDiskBytes { get; init; } = 10_000_000_000;
+}

@@ -1,0 +1,84 @@
+using System.Data.Common;
+using Akka.Actor;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence.Journal;
+using Npgsql;
+
+namespace Hyperspace.Actors.Persistence.Postgres;
+
+/// <summary>Reads and deletes the rows of a PostgreSQL journal for retention.</summary>
+internal sealed class PostgresJournalTables(ActorSystem system, string journal, DatabaseOptions database)
+    : JournalTables(system.Serialization, PostgresSchema.GetJournalTable(journal), PostgresSchema.GetSnapshotTable(journal), "''::bytea")
+{
+    // VACUUM FULL blocks all writers while it copies the live rows. A larger table reuses its free space instead.
+    private const long MaxRewrittenBytes = 20_000_000;
+
+    // The approximate size of a row and its index entries, without the payload.
+    private const int RowBytes = 350;
+
+    private readonly PostgresStore _store = JournalStores<PostgresStore>.For(system, journal);
+    private readonly (string Name, string Payload)[] _tables =
+    [
+        (PostgresSchema.GetJournalTable(journal), "message"),
+        (PostgresSchema.GetSnapshotTable(journal), "snapshot"),
+    ];
+
+    public override async Task ReclaimAsync(CancellationToken cancellationToken)
+    {
+        await using var connection = await PostgresConnection
+            .OpenAsync(PostgresConnection.BuildConnectionString(database.Url, isPooled: false), cancellationToken)
+            .ConfigureAwait(false);
+        await RunAsync("SET lock_timeout = '500ms'").ConfigureAwait(false);
+        foreach (var table in _tables)
+        {
+            var (total, live) = await MeasureAsync(table).ConfigureAwait(false);
+            try
+            {
+                await RunAsync($"VACUUM {(live <= MaxRewrittenBytes && live < total / 2 ? "FULL " : "")}{table.Name}").ConfigureAwait(false);
+            }
+            catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable)
+            {
+                // A backup or autovacuum holds the table. Autovacuum makes the space reusable, and the next deletion tries again.
+            }
+        }
+
+        async Task RunAsync(string sql)
+        {
+            await using var command = connection.Command(sql);
+            command.CommandTimeout = 0;
+            await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    public override async Task<long> GetFreeBytesAsync() =>
+        (await Task.WhenAll(_tables.Select(MeasureAsync)).ConfigureAwait(false)).Sum(table => Math.Max(0, table.Total - table.Live));
+
+    protected override Task<List<T>> QueryAsync<T>(string sql, Func<DbDataReader, T> read, params object[] parameters) =>
+        _store.ReadAsync(async open =>
+        {
+            await using var command = open.Command(sql, parameters);
+
+            // The first sweep after an upgrade reads the whole journal.
+            command.CommandTimeout = 600;
+            await using var rows = await command.ExecuteReaderAsync().ConfigureAwait(false);
+            var found = new List<T>();
+            while (await rows.ReadAsync().ConfigureAwait(false))
+            {
+                found.Add(read(rows));
+            }
+
+            return found;
+        });
+
+    protected override Task WriteAsync(params (string Sql, object[] Parameters)[] statements) =>
+        _store.WriteAsync([.. statements.Select(statement => new PostgresWrite(statement.Sql, statement.Parameters))]);
+
+    private async Task<(long Total, long Live)> MeasureAsync((string Name, string Payload) table) =>
+        (
+            await QueryAsync(
+                    $"SELECT pg_total_relation_size('{table.Name}'), coalesce(sum(pg_column_size({table.Payload}) + {RowBytes}), 0) FROM {table.Name}",
+                    row => (row.GetInt64(0), row.GetInt64(1))
+                )
+                .ConfigureAwait(false)
+        )[0];
+}

@@ -1,0 +1,61 @@
+using System.Data.Common;
+using Akka.Actor;
+using Hyperspace.Actors.Persistence.Journal;
+
+namespace Hyperspace.Actors.Persistence.Sqlite;
+
+/// <summary>Reads and deletes the rows of a SQLite journal for retention.</summary>
+internal sealed class SqliteJournalTables(ActorSystem system, string journal, string path) : JournalTables(system.Serialization, "journal", "snapshot", "x''")
+{
+    // Rewriting a file locks it, and a write fails after SqliteJournals.LockTimeoutSeconds. A larger file is rewritten at the next start.
+    private const long MaxRewrittenBytes = 20_000_000;
+
+    private readonly SqliteStore _store = JournalStores<SqliteStore>.For(system, journal);
+
+    public override async Task ReclaimAsync(CancellationToken cancellationToken)
+    {
+        using var file = SqliteFile.Open(path);
+        file.EnableShrinking(MaxRewrittenBytes);
+        for (var before = long.MaxValue; file.GetFreeBytes() is > 0 and var free && free < before; before = free)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            await _store
+                .WriteAsync(writer =>
+                {
+                    // The pragma frees one page per row.
+                    using var pages = writer.Read("PRAGMA incremental_vacuum(1000)");
+                    while (pages.Read()) { }
+                })
+                .ConfigureAwait(false);
+        }
+
+        file.TruncateLog(0);
+    }
+
+    public override async Task<long> GetFreeBytesAsync() => (await QueryAsync(SqliteFile.FreeBytesQuery, row => row.GetInt64(0)).ConfigureAwait(false))[0];
+
+    protected override Task<List<T>> QueryAsync<T>(string sql, Func<DbDataReader, T> read, params object[] parameters) =>
+        _store.ReadAsync(file =>
+        {
+            using var rows = file.Read(NumberFromZero(sql, parameters), parameters);
+            var found = new List<T>();
+            while (rows.Read())
+            {
+                found.Add(read(rows));
+            }
+
+            return found;
+        });
+
+    protected override Task WriteAsync(params (string Sql, object[] Parameters)[] statements) =>
+        _store.WriteAsync(file =>
+        {
+            foreach (var (sql, parameters) in statements)
+            {
+                file.Execute(NumberFromZero(sql, parameters), parameters);
+            }
+        });
+
+    private static string NumberFromZero(string sql, object[] parameters) =>
+        Enumerable.Range(0, parameters.Length).Aggregate(sql, (text, i) => text.Replace($"${i + 1}", $"${i}", StringComparison.Ordinal));
+}
