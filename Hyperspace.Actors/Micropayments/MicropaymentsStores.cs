@@ -6,10 +6,12 @@ using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments;
 
-/// <summary>Declares the files and journal formats in which payments and the ledger are stored.</summary>
+/// <summary>Declares the files and journal formats in which payments and the ledger are stored, and their retention.</summary>
 public static class MicropaymentsStores
 {
     /// <inheritdoc cref="StoreManifest"/>
@@ -17,6 +19,7 @@ public static class MicropaymentsStores
         new(
             new DataFile(LedgerFile.FileName, DataFileUses.None, DataFileKind.Database) { SharedTables = () => LedgerFile.Shared },
             new DataFile(LedgerAuditor.FileName, DataFileUses.None, DataFileKind.Database),
+            new DataFile(LedgerCompaction.FileName, DataFileUses.None, DataFileKind.Database),
             new DataFile(ChallengeKey.FileName, DataFileUses.Backup | DataFileUses.Export) { EnsureCreated = directory => ChallengeKey.LoadOrCreate(directory) }
         )
         {
@@ -29,5 +32,40 @@ public static class MicropaymentsStores
                 ("micropayments", () => ChannelJournal.Format),
                 ("quotas", () => QuotaState.Format),
             ],
+            GetRetentionRules = GetRetentionRules,
         };
+
+    // Channels and charges are never deleted, because their final state rejects replayed vouchers and authorizations.
+    private static IEnumerable<RetentionRule> GetRetentionRules() =>
+        [
+            new(Journals.Payments, "") { CheckpointAsync = LedgerActor.CompactAsync },
+            new(Journals.Payments, "payer-channel-")
+            {
+                Apply = (key, snapshot, evt) =>
+                    new PayerChannelSnapshot((((PayerChannelSnapshot?)snapshot)?.State ?? new PayerChannelState(ChannelKey.Parse(key))).Apply(evt)),
+            },
+            new(Journals.Payments, "payee-channel-")
+            {
+                Apply = (id, snapshot, evt) =>
+                    new PayeeChannelSnapshot((((PayeeChannelSnapshot?)snapshot)?.State ?? new PayeeChannelState(new ChannelId(id))).Apply(evt)),
+                Trim = (CountRequests, (snapshot, requests) => KeepNewest(((PayeeChannelSnapshot)snapshot).State, requests)),
+            },
+            new(Journals.Payments, "charge-")
+            {
+                Apply = (key, snapshot, evt) => new ChargeSnapshot((((ChargeSnapshot?)snapshot)?.State ?? new ChargeState(new PayerKey(key))).Apply(evt)),
+            },
+            new(Journals.Payments, "charged-payers") { Apply = (_, payers, evt) => ((ChargedPayersState?)payers ?? new([])).Apply(evt) },
+        ];
+
+    // An upper bound: every event but a delivery may add a request.
+    private static int CountRequests(object evt) =>
+        evt switch
+        {
+            ChannelBatch batch => batch.Events.Sum(CountRequests),
+            PayeeChannelEvents.Delivered => 0,
+            _ => 1,
+        };
+
+    private static PayeeChannelSnapshot KeepNewest(PayeeChannelState state, int requests) =>
+        new(state with { Requests = state.Requests.KeepNewest(requests + ChannelLimits.MinRetainedRequests) });
 }

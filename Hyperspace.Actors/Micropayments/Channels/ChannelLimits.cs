@@ -71,6 +71,9 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxLastPaid = 16;
 
+    /// <summary>The number of requests that a payee retains beyond the retention period, because a returning payer queries its last calls.</summary>
+    public const int MinRetainedRequests = 256;
+
     /// <summary>The maximum number of calls that a payer can ask about in one request, when it checks its payment records against the payee's.</summary>
     public const int MaxRequestsQueried = 128;
 

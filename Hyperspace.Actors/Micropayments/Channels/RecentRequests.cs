@@ -51,6 +51,9 @@ internal sealed record RecentRequests<T>
         return trimmed with { ById = trimmed.ById.Add(id, request), Order = trimmed.Order.Enqueue(id) };
     }
 
+    /// <summary>Returns a copy from which the oldest requests are evicted until at most <paramref name="count"/> remain.</summary>
+    public RecentRequests<T> KeepNewest(int count) => Enumerable.Range(0, Math.Max(0, Count - count)).Aggregate(this, (kept, _) => kept.WithoutOldest());
+
     /// <summary>
     /// Evicts the oldest request. A request that is marked for a second chance is skipped once: its mark is cleared, and it moves to the end of the eviction
     /// queue.

@@ -57,6 +57,11 @@ internal static class ChargeJournal
             )
             .Map<ChargeEvents.Retried, Journal.ChargeRetried>("charge-retried:1", e => new() { PaymentId = e.PaymentId }, m => new(m.PaymentId))
             .Map<ChargeSnapshot, Journal.ChargeSnapshot>("charge-snapshot:1", ToMessage, ToRecord)
+            .Map<ChargedPayersState, Journal.ChargedPayersSnapshot>(
+                "charged-payers-snapshot:1",
+                state => new() { PayerKeys = { state.Payers.Select(payer => payer.Value).Order(StringComparer.Ordinal) } },
+                m => new([.. m.PayerKeys.Select(key => new PayerKey(key))])
+            )
             .Map<ChargedPayerEvents.Listed, Journal.ChargedPayerListed>(
                 "charged-payer-listed:1",
                 e => new() { PayerKey = e.PayerKey.Value },

@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Hosting;
+using Akka.Persistence;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
@@ -16,6 +18,14 @@ internal static class ChargedPayerEvents
     public sealed record Removed(PayerKey PayerKey);
 }
 
+/// <summary>The payers that may have unsettled payments.</summary>
+internal sealed record ChargedPayersState(ImmutableHashSet<PayerKey> Payers)
+{
+    /// <summary>Returns the state after applying an event.</summary>
+    public ChargedPayersState Apply(object evt) =>
+        new(evt is ChargedPayerEvents.Listed listed ? Payers.Add(listed.PayerKey) : Payers.Remove(((ChargedPayerEvents.Removed)evt).PayerKey));
+}
+
 /// <summary>
 /// Tracks the payers that have unsettled payments. After a restart, this peer can then settle those payments without waiting for each payer's next request. The
 /// actor is the only entity in its shard region.
@@ -25,28 +35,29 @@ internal sealed class ChargedPayersActor : JournaledActor
     /// <summary>The entity ID of the single payer list.</summary>
     public const string EntityId = "payers";
 
-    private readonly HashSet<PayerKey> _payers = [];
+    private ChargedPayersState _state = new([]);
 
     public ChargedPayersActor(IReadOnlyActorRegistry registry)
         : base("charged-payers", Journals.Payments)
     {
-        Recover<ChargedPayerEvents.Listed>(e => _payers.Add(e.PayerKey));
-        Recover<ChargedPayerEvents.Removed>(e => _payers.Remove(e.PayerKey));
+        Recover<SnapshotOffer>(offer => _state = (ChargedPayersState)offer.Snapshot);
+        Recover<ChargedPayerEvents.Listed>(e => _state = _state.Apply(e));
+        Recover<ChargedPayerEvents.Removed>(e => _state = _state.Apply(e));
         Command<ChargedPayerCommands.Add>(list =>
-            PersistAndReply(list.PayerKey, _payers.Contains(list.PayerKey) ? null : new ChargedPayerEvents.Listed(list.PayerKey))
+            PersistAndReply(list.PayerKey, _state.Payers.Contains(list.PayerKey) ? null : new ChargedPayerEvents.Listed(list.PayerKey))
         );
         Command<ChargedPayerCommands.Remove>(remove =>
-            PersistAndReply(remove.PayerKey, _payers.Contains(remove.PayerKey) ? new ChargedPayerEvents.Removed(remove.PayerKey) : null)
+            PersistAndReply(remove.PayerKey, _state.Payers.Contains(remove.PayerKey) ? new ChargedPayerEvents.Removed(remove.PayerKey) : null)
         );
         Command<ChargedPayerCommands.ActivateAll>(_ =>
         {
             var charges = registry.Get<ActorKeys.Charges>();
-            foreach (var payer in _payers)
+            foreach (var payer in _state.Payers)
             {
                 charges.Tell(new ChargeCommands.Get(payer));
             }
 
-            Sender.Tell(new ChargedPayers([.. _payers.OrderBy(payer => payer.Value, StringComparer.Ordinal)]));
+            Sender.Tell(new ChargedPayers([.. _state.Payers.OrderBy(payer => payer.Value, StringComparer.Ordinal)]));
         });
         Command<ChargeView>(_ => { });
         Command<StopEntity>(_ => Context.Stop(Self));
@@ -64,7 +75,7 @@ internal sealed class ChargedPayersActor : JournaledActor
 
         Persist(evt, persisted =>
         {
-            _ = persisted is ChargedPayerEvents.Listed ? _payers.Add(payerKey) : _payers.Remove(payerKey);
+            _state = _state.Apply(persisted);
             Sender.Tell(new ChargedPayerListed(payerKey));
         });
     }

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
 /// The state that the ledger keeps for one channel, payment or transaction. The ledger needs this state to interpret later journal events about the same item.
-/// The state is immutable and is stored as JSON in the ledger file. That file is rebuilt when its schema changes.
+/// The state is immutable and is stored as JSON in the ledger file. The JSON must stay readable, because checkpoints contain it.
 /// </summary>
 [JsonDerivedType(typeof(PayeeBook), "payee")]
 [JsonDerivedType(typeof(PayerBook), "payer")]

@@ -6,15 +6,17 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <summary>Aggregates income by UTC day, tool and buyer, so the number of rows does not grow with the number of calls.</summary>
 internal sealed class IncomeTable(LedgerFile file)
 {
-    /// <summary>The SQL definition of the income table.</summary>
+    /// <summary>The SQL definition of the income table, and of the totals that buyers paid before the checkpoint.</summary>
     public const string Schema = """
         CREATE TABLE income (
           day INTEGER NOT NULL, tool TEXT NOT NULL, buyer TEXT NOT NULL, currency TEXT NOT NULL, calls INTEGER NOT NULL, micro INTEGER NOT NULL,
           PRIMARY KEY (day, tool, buyer, currency)) WITHOUT ROWID;
+        CREATE TABLE received (account TEXT NOT NULL, currency TEXT NOT NULL, micro INTEGER NOT NULL, PRIMARY KEY (account, currency)) WITHOUT ROWID;
+        CREATE INDEX lines_settled ON lines (account, currency, amount) WHERE kind = 5;
         """;
 
-    /// <summary>The SQL definition of the index of settlements (<see cref="LineKind.Settled"/>). Files from earlier versions lack it.</summary>
-    public const string Index = "CREATE INDEX IF NOT EXISTS lines_settled ON lines (account, currency, amount) WHERE kind = 5";
+    // The lines in which a buyer settles debt (LineKind.Settled).
+    private const string Settlements = "lines INDEXED BY lines_settled WHERE kind = 5 AND account >= $peers AND account < $peers || 'z' AND amount LIKE '-%'";
 
     private const long DaySeconds = 86_400;
 
@@ -39,6 +41,31 @@ internal sealed class IncomeTable(LedgerFile file)
         }
     }
 
+    /// <summary>Adds the settlements before a line to the totals that buyers have paid. Call this method before deleting those lines.</summary>
+    public void CarryReceivedBefore(long line) =>
+        file.Execute(
+            $"""
+            INSERT INTO received SELECT account, currency, -sum(CAST(amount AS INTEGER)) FROM {Settlements} AND id < $line GROUP BY account, currency
+            ON CONFLICT (account, currency) DO UPDATE SET micro = micro + excluded.micro
+            """,
+            ("$peers", Account.PeerPrefix),
+            ("$line", line)
+        );
+
+    /// <summary>Moves the income before a day, counted from the Unix epoch, to the first day of its month.</summary>
+    public void MergeDaysBefore(long day)
+    {
+        const string Month = "unixepoch(day * 86400, 'unixepoch', 'start of month') / 86400";
+        file.Execute(
+            $"""
+            INSERT INTO income SELECT {Month}, tool, buyer, currency, sum(calls), sum(micro) FROM income WHERE day < $day AND day <> {Month} GROUP BY 1, 2, 3, 4
+            ON CONFLICT (day, tool, buyer, currency) DO UPDATE SET calls = calls + excluded.calls, micro = micro + excluded.micro;
+            DELETE FROM income WHERE day < $day AND day <> {Month}
+            """,
+            ("$day", day)
+        );
+    }
+
     /// <summary>Returns the income totals, grouped by tool, buyer or day. Money that is received from a buyer pays its oldest debt first.</summary>
     /// <param name="by">The field to group by.</param>
     /// <param name="since">The first day to include, or null to include all days.</param>
@@ -53,12 +80,13 @@ internal sealed class IncomeTable(LedgerFile file)
         };
         using var command = file.CreateCommand(
             $"""
-            WITH received AS (
-              SELECT substr(account, length($peers) + 1) AS buyer, currency, -sum(CAST(amount AS INTEGER)) AS total FROM lines INDEXED BY lines_settled
-              WHERE kind = 5 AND account >= $peers AND account < $peers || 'z' AND amount LIKE '-%' GROUP BY account, currency),
+            WITH paid AS (
+              SELECT substr(account, length($peers) + 1) AS buyer, currency, sum(micro) AS total
+              FROM (SELECT account, currency, micro FROM received UNION ALL SELECT account, currency, -CAST(amount AS INTEGER) FROM {Settlements})
+              GROUP BY account, currency),
             earned AS (
               SELECT income.*, coalesce(total, 0) AS total, sum(micro) OVER (PARTITION BY buyer, currency ORDER BY day, tool) AS through
-              FROM income LEFT JOIN received USING (buyer, currency))
+              FROM income LEFT JOIN paid USING (buyer, currency))
             SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls), sum(max(0, min(total, through)) - max(0, min(total, through - micro)))
             FROM earned WHERE day >= $since
             GROUP BY name, currency ORDER BY {order}, currency LIMIT $limit

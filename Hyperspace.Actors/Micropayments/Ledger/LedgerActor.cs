@@ -87,6 +87,7 @@ internal sealed partial class LedgerActor : JournaledActor
         Command<Step>(_ => ProjectNextPage());
         Command<PublishEnded>(OnPublishEnded);
         RegisterExchangeHandlers();
+        RegisterCompactionHandlers();
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 

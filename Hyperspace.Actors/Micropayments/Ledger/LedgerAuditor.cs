@@ -16,9 +16,9 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal sealed record ChannelStatements(IReadOnlyDictionary<string, Book> Before, ChannelTotals Totals);
 
 /// <summary>
-/// Audits the ledger. The audit rebuilds the ledger from the journal in a temporary file, and compares that file with the real one row by row. It also checks
-/// that all entry lines sum to zero, and recomputes each closed settlement round. Finally, it compares each channel's ledger account with the state that the
-/// channel's actor reports.
+/// Audits the ledger. The audit rebuilds the ledger from the journal and its checkpoint in a temporary file, and compares that file with the real one row by
+/// row. It also checks that all entry lines sum to zero, and recomputes each closed settlement round. Finally, it compares each channel's ledger account with
+/// the state that the channel's actor reports.
 /// </summary>
 internal sealed class LedgerAuditor(PeerOptions options)
 {
@@ -36,6 +36,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
         ("balances", "account, currency, debits, credits", 2, "account"),
         ("books", "id, sequence_nr, book", 1, null),
         ("income", "day, tool, buyer, currency, calls, micro", 4, null),
+        ("received", "account, currency, micro", 2, null),
         ("rounds", "start_ms, hex(event), published", 1, null),
         ("positions", "counterparty, currency, micro", 2, null),
         ("skipped", "manifest, count", 1, null),
@@ -64,6 +65,9 @@ internal sealed class LedgerAuditor(PeerOptions options)
             using var snapshot = ledger.Connection.BeginTransaction(deferred: true);
             var position = ledger.GetPosition();
             var projection = new LedgerProjection(journal, rebuilt);
+            projection.TryResume();
+            var netPositions = ReadRows(rebuilt, "counterparty, currency, micro", "positions", "", "1, 2", null)
+                .ToDictionary(row => ((string)row[0], (string)row[1]), row => (long)row[2]);
             while (projection.ProjectPage(last: position.Ordering) > 0)
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -84,7 +88,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
             var queries = new LedgerQueries(rebuilt);
             CheckGaps(rebuilt);
             CheckTrialBalance(ledger, cancellationToken);
-            CheckRounds(rebuilt, queries);
+            CheckRounds(rebuilt, queries, netPositions);
             CheckChannels(queries, statements, account);
             var skipped = queries.GetSkippedEvents();
             return new LedgerAudit(_differences.Count == 0 && skipped.Count == 0, position.Events, position.Entries, _compared, _busy, skipped, _differences);
@@ -190,15 +194,17 @@ internal sealed class LedgerAuditor(PeerOptions options)
         }
     }
 
-    private void CheckRounds(LedgerFile rebuilt, LedgerQueries queries)
+    private void CheckRounds(LedgerFile rebuilt, LedgerQueries queries, Dictionary<(string, string), long> positions)
     {
-        var through = 0L;
-        var positions = new Dictionary<(string, string), long>();
+        var checkpoint = rebuilt.GetCheckpoint();
+        var through = checkpoint;
         foreach (var row in ReadRows(rebuilt, "start_ms, event", "rounds", "", "start_ms", null))
         {
             var closed = LedgerJournal.ParseRoundClosed((byte[])row[1]);
             var lines = queries.ComputeRound(through, closed.Through, (counterparty, currency) => positions.GetValueOrDefault((counterparty, currency)));
-            if (!lines.SequenceEqual(closed.Lines))
+
+            // A round is closed after its last payment, so the checkpoint can include its lines without including the round.
+            if ((checkpoint == 0 || closed.Through > checkpoint) && !lines.SequenceEqual(closed.Lines))
             {
                 AddDifference(
                     $"Settlement round {RoundState.FormatName(closed.StartMs)} was closed with net amounts that do not match the payments in the journal."

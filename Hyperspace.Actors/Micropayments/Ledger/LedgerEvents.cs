@@ -39,6 +39,11 @@ internal static class LedgerJournal
                 e => new() { StartMs = e.StartMs, Records = { e.Records.Select(record => ByteString.CopyFrom(record)) } },
                 m => new(m.StartMs) { Records = [.. m.Records.Select(record => record.ToByteArray())] }
             )
+            .Map<LedgerCheckpoint, Journal.LedgerCheckpoint>(
+                "ledger-checkpoint:1",
+                c => new() { Ordering = c.Ordering, Tables = { c.Tables.ToDictionary(StringComparer.Ordinal) } },
+                m => new(m.Ordering, m.Tables)
+            )
             .Map<RoundSnapshot, Journal.RoundSnapshot>(
                 "rounds-snapshot:1",
                 s =>

@@ -26,7 +26,7 @@ internal sealed class LedgerFile : IDisposable
     public const string FileName = "ledger.db";
 
     // Increment when the tables or the meaning of an entry change.
-    private const int Version = 2;
+    private const int Version = 3;
 
     // Also changes when a new event type is added, so that the ledger is rebuilt with the events that an older version skipped.
     private static readonly long SchemaHash =
@@ -47,8 +47,8 @@ internal sealed class LedgerFile : IDisposable
     private const string Schema = $"""
         CREATE TABLE position (
           one INTEGER PRIMARY KEY CHECK (one = 1), ordering INTEGER NOT NULL, persistence_id TEXT NOT NULL, sequence_nr INTEGER NOT NULL,
-          events INTEGER NOT NULL, entries INTEGER NOT NULL);
-        INSERT INTO position VALUES (1, 0, '', 0, 0, 0);
+          events INTEGER NOT NULL, entries INTEGER NOT NULL, checkpoint INTEGER NOT NULL);
+        INSERT INTO position VALUES (1, 0, '', 0, 0, 0, 0);
         CREATE TABLE entries (
           number INTEGER PRIMARY KEY, persistence_id TEXT NOT NULL, sequence_nr INTEGER NOT NULL, part INTEGER NOT NULL, time_ms INTEGER NOT NULL,
           memo TEXT NOT NULL);
@@ -60,7 +60,6 @@ internal sealed class LedgerFile : IDisposable
           account TEXT NOT NULL, currency TEXT NOT NULL, debits TEXT NOT NULL, credits TEXT NOT NULL,
           PRIMARY KEY (account, currency)) WITHOUT ROWID;
         {IncomeTable.Schema}
-        {IncomeTable.Index};
         CREATE TABLE books (id TEXT PRIMARY KEY, sequence_nr INTEGER NOT NULL, book TEXT) WITHOUT ROWID;
         CREATE TABLE skipped (manifest TEXT PRIMARY KEY, count INTEGER NOT NULL) WITHOUT ROWID;
         CREATE TABLE gaps (id TEXT PRIMARY KEY, sequence_nr INTEGER NOT NULL) WITHOUT ROWID;
@@ -96,10 +95,9 @@ internal sealed class LedgerFile : IDisposable
         discardReason = null;
         try
         {
-            var file = new LedgerFile(path, SqliteFile.Open(path));
+            var file = new LedgerFile(path, SqliteFile.Open(path, canShrink: true));
             if (file.QueryInt64("PRAGMA user_version") == SchemaHash)
             {
-                file.Execute(IncomeTable.Index);
                 return file;
             }
 
@@ -112,7 +110,7 @@ internal sealed class LedgerFile : IDisposable
         }
 
         SqliteFile.Delete(path);
-        var created = new LedgerFile(path, SqliteFile.Open(path));
+        var created = new LedgerFile(path, SqliteFile.Open(path, canShrink: true));
         created.Execute($"BEGIN; {Schema} PRAGMA user_version = {SchemaHash.ToString(CultureInfo.InvariantCulture)}; COMMIT");
         return created;
     }
@@ -127,6 +125,21 @@ internal sealed class LedgerFile : IDisposable
         using var reader = command.ExecuteReader();
         reader.Read();
         return new LedgerPosition(reader.GetInt64(0), reader.GetString(1), reader.GetInt64(2), reader.GetInt64(3), reader.GetInt64(4));
+    }
+
+    /// <summary>Returns the journal position up to which entries have been replaced with totals, or 0 if none have.</summary>
+    public long GetCheckpoint() => QueryInt64("SELECT checkpoint FROM position");
+
+    /// <summary>Returns the space of deleted rows to the file system.</summary>
+    public void Shrink()
+    {
+        using (var pages = Prepared.Read("PRAGMA incremental_vacuum"))
+        {
+            // The pragma frees one page per row.
+            while (pages.Read()) { }
+        }
+
+        Connection.TruncateLog(0);
     }
 
     /// <summary>Creates a SQL command on the ledger's connection.</summary>

@@ -68,13 +68,23 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
     }
 
     /// <summary>
-    /// Returns whether the journal is the one that the ledger was built from. The result is false after an older copy of the journal is restored.
+    /// Starts an empty ledger at the journal's checkpoint, and returns whether the ledger can continue with the journal. The result is false if an older copy
+    /// of the journal was restored, or if the journal has a different checkpoint.
     /// </summary>
-    public bool MatchesJournal()
+    public bool TryResume()
     {
-        var position = file.GetPosition();
-        return position.Ordering == 0
-            || (journal.Find(position.Ordering) is { } row && row.PersistenceId == position.PersistenceId && row.SequenceNr == position.SequenceNr);
+        var (position, checkpoint) = (file.GetPosition(), LedgerCheckpoint.Read(journal));
+        if (position.Ordering == 0)
+        {
+            checkpoint?.Restore(file);
+            return true;
+        }
+
+        return file.GetCheckpoint() == (checkpoint?.Ordering ?? 0)
+            && (
+                position.Ordering == checkpoint?.Ordering
+                || (journal.Find(position.Ordering) is { } row && row.PersistenceId == position.PersistenceId && row.SequenceNr == position.SequenceNr)
+            );
     }
 
     /// <summary>Deserializes the event in a journal row. Returns null if the event type is unknown to this version or the data is invalid.</summary>

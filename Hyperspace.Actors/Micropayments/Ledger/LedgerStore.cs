@@ -11,17 +11,18 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal sealed class LedgerStore : IDisposable
 {
     private readonly IJournalReader _journal;
-    private readonly LedgerFile _file;
     private StoreOutboxWriter? _shared;
 
     private LedgerStore(IJournalReader journal, LedgerFile file, string self)
     {
-        (_journal, _file) = (journal, file);
+        (_journal, Tables) = (journal, file);
         Projection = new LedgerProjection(journal, file);
         Queries = new LedgerQueries(file);
         Income = new IncomeTable(file);
         Settlements = new SettlementTable(file, self);
     }
+
+    public LedgerFile Tables { get; }
 
     public LedgerProjection Projection { get; }
 
@@ -32,7 +33,7 @@ internal sealed class LedgerStore : IDisposable
     public SettlementTable Settlements { get; }
 
     /// <summary>The position of the last journal event that has been applied to the ledger.</summary>
-    public LedgerPosition Position => _file.GetPosition();
+    public LedgerPosition Position => Tables.GetPosition();
 
     /// <summary>Opens the ledger file and the journal. A ledger that is corrupt, outdated, or built from a different journal is recreated.</summary>
     /// <param name="options">The options that specify the locations of the ledger and the journal.</param>
@@ -46,15 +47,17 @@ internal sealed class LedgerStore : IDisposable
         try
         {
             var ledger = new LedgerStore(journal, LedgerFile.Open(path, out discardReason), self);
-            if (ledger.Projection.MatchesJournal())
+            if (ledger.Projection.TryResume())
             {
                 return ledger;
             }
 
-            ledger._file.Dispose();
+            ledger.Tables.Dispose();
             SqliteFile.Delete(path);
             discardReason = "it was built from a different journal";
-            return new LedgerStore(journal, LedgerFile.Open(path, out _), self);
+            ledger = new LedgerStore(journal, LedgerFile.Open(path, out _), self);
+            ledger.Projection.TryResume();
+            return ledger;
         }
         catch
         {
@@ -71,7 +74,7 @@ internal sealed class LedgerStore : IDisposable
     public void EnableReplication(Func<StoreOutboxWriter>? createWriter)
     {
         _shared = createWriter?.Invoke();
-        _shared?.CaptureChanges(_file.Connection);
+        _shared?.CaptureChanges(Tables.Connection);
     }
 
     /// <inheritdoc cref="StoreOutboxWriter.FlushAsync"/>
@@ -80,7 +83,7 @@ internal sealed class LedgerStore : IDisposable
     public void Dispose()
     {
         _shared?.Dispose();
-        _file.Dispose();
+        Tables.Dispose();
         _journal.Dispose();
     }
 }

@@ -44,6 +44,7 @@ public class ChargeJournalTests
             ),
             "0a09307830323a5553444312320a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b100118c801220168280230011a060a016b1201702003280430053a0106"
         ),
+        ["charged-payers-snapshot:1"] = (new ChargedPayersState([new PayerKey("p")]), "0a0170"),
         ["charged-payer-listed:1"] = (new ChargedPayerEvents.Listed(new PayerKey("p")), "0a0170"),
         ["charged-payer-removed:1"] = (new ChargedPayerEvents.Removed(new PayerKey("p")), "0a0170"),
     };

@@ -54,6 +54,53 @@ public class LedgerProjectionTests
         Assert.Equal(JournalFile.Dump(whole), JournalFile.Dump(cut));
     }
 
+    [ThoroughProperty(10, EndSize = 60)]
+    public void Compacted_ledger_keeps_its_totals_and_equals_a_rebuild_without_the_old_events(Move[] moves, byte[] steps)
+    {
+        using var journal = new JournalFile();
+        var events = TwoPeers.After([.. moves, Move.Pay, Move.Arrive, Move.DeliverResponses]).A.Journal.ToList();
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
+        var (through, round) = (0L, 0);
+        foreach (var chunk in events.Chunk((events.Count / 3) + 1))
+        {
+            journal.Add(chunk);
+            CatchUp(ledger.Projection, LedgerProjection.PageSize);
+            var lines = ledger.Queries.ComputeRound(through, ledger.Position.Ordering, ledger.Queries.GetNetPosition);
+            journal.Add("ledger", new LedgerEvents.RoundClosed(++round, through = ledger.Position.Ordering, lines));
+        }
+
+        CatchUp(ledger.Projection, LedgerProjection.PageSize);
+        var before = GetTotals(ledger);
+        foreach (var limit in steps.Take(2).Select(step => step % through).Order().Append(through))
+        {
+            Compact(journal, ledger, limit);
+            Assert.Equal(before, GetTotals(ledger));
+
+            // The channel actors are not part of this test.
+            Assert.DoesNotContain(Audit(journal, ledger).Differences, difference => !difference.StartsWith("Channel ", StringComparison.Ordinal));
+        }
+
+        Assert.Equal(0, ledger.Tables.QueryInt64("SELECT count(*) FROM lines"));
+    }
+
+    [Fact]
+    public void Compaction_keeps_open_rounds_and_the_amounts_that_buyers_paid()
+    {
+        using var journal = new JournalFile();
+        journal.Add("channel-list", new ChannelListEvents.ExternalPaymentRecorded(ChannelPair.PayerId.Value, Amount.MicroUsdc(15), true, null, null));
+        journal.Add(Payments(3));
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
+        CatchUp(ledger.Projection, LedgerProjection.PageSize);
+        var before = GetTotals(ledger);
+        Compact(journal, ledger, long.MaxValue);
+        Assert.Equal((2, before), (ledger.Tables.GetCheckpoint(), GetTotals(ledger)));
+        Assert.Empty(Audit(journal, ledger).Differences);
+
+        ledger.Income.MergeDaysBefore(long.MaxValue);
+        var month = Assert.Single(ledger.Income.Sum(IncomeBy.Day, null, 10).Sums);
+        Assert.Equal(("2026-01-01", 3, "15"), (month.Name, month.Calls, month.Paid.Units));
+    }
+
     [Fact]
     public void Statements_are_paged_with_a_running_balance_and_balances_are_filtered_by_prefix()
     {
@@ -282,6 +329,32 @@ public class LedgerProjectionTests
 
         yield return (id, new PayeeChannelEvents.Delivered("r0"));
     }
+
+    private static void Compact(JournalFile journal, LedgerStore ledger, long limit)
+    {
+        var position = LedgerCompaction.FindPosition(ledger.Tables, limit);
+        if (position > ledger.Tables.GetCheckpoint())
+        {
+            using var compaction = LedgerCompaction.Prepare(journal.Options, position, default);
+            journal.Run(
+                "INSERT INTO snapshot VALUES ($id, $at, 0, $bytes, 'ledger-checkpoint:1', 0); DELETE FROM journal WHERE ordering <= $at",
+                ("$id", LedgerCheckpoint.PersistenceId),
+                ("$at", position),
+                ("$bytes", LedgerJournal.Format.ToBytes(compaction.CreateCheckpoint(ledger.Tables)))
+            );
+            compaction.Apply(ledger.Tables);
+        }
+    }
+
+    private static string GetTotals(LedgerStore ledger) =>
+        string.Join(
+            '\n',
+            ledger
+                .Queries.GetBalances("", "", LedgerQueries.MaxRows)
+                .Balances.GroupBy(b => b.Account.StartsWith("session:", StringComparison.Ordinal) ? "sessions" : b.Account)
+                .Select(account => $"{account.Key} {account.Sum(b => (long)LedgerPage.ParseAmount(b.Balance.Units))}")
+                .Concat(ledger.Income.Sum(IncomeBy.Buyer, null, 10).Sums.Select(sum => sum.ToString()))
+        );
 
     private static LedgerAudit Audit(JournalFile journal, LedgerStore ledger) => new LedgerAuditor(journal.Options).Run(null, Statements(ledger), default);
 

@@ -268,6 +268,7 @@ public class SettlementRecordsTests
                     "rounds-snapshot:1",
                     "08c0cf2410091a1608c0cf2410091a0e0a0170120455534443180520d804"
                 ),
+                (new LedgerCheckpoint(9, new Dictionary<string, string> { ["t"] = "[]" }), "ledger-checkpoint:1", "080912070a017412025b5d"),
             }
         )
         {
@@ -276,7 +277,7 @@ public class SettlementRecordsTests
             Assert.Equal(hex, Convert.ToHexStringLower(LedgerJournal.Format.ToBytes(LedgerJournal.Format.FromBytes(manifest, Convert.FromHexString(hex)))));
         }
 
-        Assert.Equal(3, LedgerJournal.Format.Manifests.Count);
+        Assert.Equal(4, LedgerJournal.Format.Manifests.Count);
     }
 
     private static Validation Validate(string topic, byte[] data) =>

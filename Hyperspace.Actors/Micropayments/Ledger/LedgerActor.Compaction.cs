@@ -1,0 +1,88 @@
+using System.Data.Common;
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Micropayments.Ledger;
+
+/// <summary>Compacts old entries into a checkpoint, so that retention can delete their events.</summary>
+internal sealed partial class LedgerActor
+{
+    // The first compaction after an upgrade replays the whole journal.
+    private static readonly TimeSpan CompactionTimeout = TimeSpan.FromHours(1);
+    private bool _compacting;
+
+    /// <summary>Compacts the ledger up to a journal position at most, and returns the position of its checkpoint.</summary>
+    /// <exception cref="IOException">The ledger could not be compacted.</exception>
+    public static async Task<long> CompactAsync(IReadOnlyActorRegistry registry, long limit, CancellationToken cancellationToken)
+    {
+        var reply = await registry.Get<ActorKeys.Ledger>().Ask<object>(new Compact(limit), CompactionTimeout, cancellationToken).ConfigureAwait(false);
+        return reply is Compacted compacted ? compacted.Position : throw new IOException(((Refusal)reply).Message);
+    }
+
+    private void RegisterCompactionHandlers()
+    {
+        Command<Compact>(m => WhenCaughtUp(ledger => BeginCompaction(ledger, m.Limit)));
+        Command<CompactionPrepared>(m => RunTask(() => FinishCompactionAsync(m)));
+    }
+
+    private Compacted? BeginCompaction(LedgerStore ledger, long limit)
+    {
+        var (current, position) = (ledger.Tables.GetCheckpoint(), LedgerCompaction.FindPosition(ledger.Tables, limit));
+        if (_compacting || position <= current)
+        {
+            return new Compacted(current);
+        }
+
+        _compacting = true;
+        var (replyTo, stopping) = (_replyTo, _stopping.Token);
+        Task.Run(() => LedgerCompaction.Prepare(_services.Options, position, stopping), stopping)
+            .PipeTo(
+                Self,
+                success: compaction => new CompactionPrepared(replyTo, compaction, new Compacted(current)),
+                failure: e => new CompactionPrepared(replyTo, null, new Refusal(ErrorCodes.Internal, e.Message))
+            );
+        return null;
+    }
+
+    private async Task FinishCompactionAsync(CompactionPrepared prepared)
+    {
+        _compacting = false;
+        var reply = prepared.Unchanged;
+        using (var compaction = prepared.Compaction)
+        {
+            try
+            {
+                // A running audit still reads the previous checkpoint and the events after it.
+                if (compaction is not null && _ledger is { Tables: var file } && !_auditing)
+                {
+                    var checkpoint = compaction.CreateCheckpoint(file);
+                    await JournalAccess
+                        .OpenTables(Context.System, _services.Options, Journals.Payments)
+                        .SaveSnapshotAsync(LedgerCheckpoint.PersistenceId, checkpoint.Ordering, checkpoint, _services.Time.GetUtcNow())
+                        .ConfigureAwait(true);
+                    compaction.Apply(file);
+                    file.Shrink();
+                    reply = new Compacted(checkpoint.Ordering);
+                }
+            }
+            catch (Exception e) when (e is DbException or IOException)
+            {
+                // Reopening rebuilds the ledger if only the checkpoint was saved.
+                _ledger?.Dispose();
+                (_ledger, reply) = (null, ToStorageRefusal(e));
+            }
+        }
+
+        prepared.ReplyTo.Tell(reply);
+    }
+
+    private sealed record Compact(long Limit);
+
+    private sealed record Compacted(long Position);
+
+    private sealed record CompactionPrepared(IActorRef ReplyTo, LedgerCompaction? Compaction, object Unchanged);
+}
