@@ -42,6 +42,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         _wallet = wallet;
         _times = times;
         _time = time;
+        Recover<SnapshotOffer>(offer => _state = (ChainState)offer.Snapshot);
         Recover<IChainEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => Resume());
         Command<ChainCommands.Submit>(OnSubmit);

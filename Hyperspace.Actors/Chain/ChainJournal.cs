@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Numerics;
 using Google.Protobuf;
 using Hyperspace.Actors.Chain.Journal;
@@ -14,7 +15,62 @@ internal static class ChainJournal
             .Map<ChainEvents.Submitted, IntentSubmittedV1>("chain-submitted:1", ToMessage, ToRecord)
             .Map<ChainEvents.Signed, TransactionSignedV1>("chain-signed:1", ToMessage, ToRecord)
             .Map<ChainEvents.Executed, IntentExecutedV1>("chain-executed:1", ToMessage, ToRecord)
-            .Map<ChainEvents.Rejected, IntentRejectedV1>("chain-rejected:1", ToMessage, ToRecord);
+            .Map<ChainEvents.Rejected, IntentRejectedV1>("chain-rejected:1", ToMessage, ToRecord)
+            .Map<ChainState, ChainSnapshotV1>("chain-snapshot:1", ToMessage, ToRecord);
+
+    private static ChainSnapshotV1 ToMessage(ChainState state) =>
+        new()
+        {
+            Intents = { state.Intents.Values.OrderBy(intent => intent.Id, StringComparer.Ordinal).Select(ToMessage) },
+            Open = { state.Open },
+            FinalClaims = { state.FinalClaims },
+            FinalOthers = { state.FinalOthers },
+            NextNonces =
+            {
+                state.NextNonces.Select(next => new NextNonceV1
+                {
+                    ChainId = next.Key.ChainId,
+                    From = next.Key.From,
+                    Nonce = next.Value,
+                }),
+            },
+        };
+
+    private static ChainState ToRecord(ChainSnapshotV1 message) =>
+        new()
+        {
+            Intents = message.Intents.Select(ToRecord).ToImmutableDictionary(intent => intent.Id),
+            Open = [.. message.Open],
+            FinalClaims = [.. message.FinalClaims],
+            FinalOthers = [.. message.FinalOthers],
+            NextNonces = message.NextNonces.ToImmutableDictionary(next => (next.ChainId, next.From), next => next.Nonce),
+        };
+
+    private static IntentV1 ToMessage(ChainIntent intent)
+    {
+        var message = new IntentV1
+        {
+            Submitted = ToMessage(intent.TransactionRequest),
+            ContentHash = Bytes(intent.ContentHash),
+            Signed = { intent.Signed.Select(ToMessage) },
+            Executed = intent.Executed is { } executed ? ToMessage(executed) : null,
+        };
+        if (intent.RejectionReason is { } reason)
+        {
+            message.RejectionReason = reason;
+        }
+
+        return message;
+    }
+
+    private static ChainIntent ToRecord(IntentV1 message) =>
+        new(ToRecord(message.Submitted))
+        {
+            ContentHash = message.ContentHash.Memory,
+            Signed = [.. message.Signed.Select(ToRecord)],
+            Executed = message.Executed is { } executed ? ToRecord(executed) : null,
+            RejectionReason = message.HasRejectionReason ? message.RejectionReason : null,
+        };
 
     private static IntentSubmittedV1 ToMessage(ChainEvents.Submitted record) =>
         new()

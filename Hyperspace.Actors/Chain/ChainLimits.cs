@@ -8,4 +8,7 @@ internal static class ChainLimits
 
     /// <summary>The maximum number of in-flight transactions per chain. Nodes drop transactions if one account has too many pending.</summary>
     public const int MaxInFlight = 16;
+
+    /// <summary>The number of final transactions that are retained. Claims and charge settlements are counted separately from all others.</summary>
+    public const int MaxFinalTransactions = 10_000;
 }

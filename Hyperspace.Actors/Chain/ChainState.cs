@@ -21,11 +21,20 @@ internal sealed record ChainState
     // go-ethereum accepts a replacement only with a fee increase of 10%, and other clients require 12.5%.
     private const int BumpPercent = 25;
 
-    /// <summary>All intents, keyed by ID.</summary>
+    // Other parties decide how many of these calls there are, so they must not evict a top-up, which a contract would execute twice.
+    private static readonly byte[][] ClaimSelectors = [Abi.GetSelector(EscrowCalls.SettleSignature), Abi.GetSelector(TokenCalls.AuthorizedTransferSignature)];
+
+    /// <summary>The retained intents, keyed by ID.</summary>
     public ImmutableDictionary<string, ChainIntent> Intents { get; init; } = ImmutableDictionary<string, ChainIntent>.Empty;
 
     /// <summary>The IDs of the transaction requests that have no final result yet, in submission order.</summary>
     public ImmutableList<string> Open { get; init; } = [];
+
+    /// <summary>The IDs of the final claims and charge settlements, oldest first. See <see cref="ChainLimits.MaxFinalTransactions"/>.</summary>
+    public ImmutableList<string> FinalClaims { get; init; } = [];
+
+    /// <summary>The IDs of the other final intents, such as deposits and closes, oldest first.</summary>
+    public ImmutableList<string> FinalOthers { get; init; } = [];
 
     /// <summary>The lowest unused nonce, keyed by chain and sender.</summary>
     public ImmutableDictionary<(ulong ChainId, string From), ulong> NextNonces { get; init; } = ImmutableDictionary<(ulong, string), ulong>.Empty;
@@ -183,12 +192,32 @@ internal sealed record ChainState
             Intents = Intents.SetItem(intentId, change(Intents[intentId])),
         };
 
-    // Final intents are retained forever, so drop their large fields.
-    private ChainState Close(string intentId, Func<ChainIntent, ChainIntent> change) =>
-        With(intentId, i => change(i) with { TransactionRequest = i.TransactionRequest with { Data = default }, Signed = [], Error = null }) with
+    private ChainState Close(string intentId, Func<ChainIntent, ChainIntent> change)
+    {
+        var data = Intents[intentId].TransactionRequest.Data;
+        var isClaim = Array.Exists(ClaimSelectors, selector => data.Span.StartsWith(selector));
+        var final = (isClaim ? FinalClaims : FinalOthers).Add(intentId);
+        var intents = With(intentId, i =>
+            change(i) with
+            {
+                TransactionRequest = i.TransactionRequest with { Data = default },
+                Signed = [],
+                Error = null,
+            }
+        ).Intents;
+        if (final.Count > ChainLimits.MaxFinalTransactions)
         {
+            (intents, final) = (intents.Remove(final[0]), final.RemoveAt(0));
+        }
+
+        return this with
+        {
+            Intents = intents,
+            FinalClaims = isClaim ? final : FinalClaims,
+            FinalOthers = isClaim ? FinalOthers : final,
             Open = Open.Remove(intentId),
         };
+    }
 }
 
 /// <summary>The chain-related errors that several components return.</summary>

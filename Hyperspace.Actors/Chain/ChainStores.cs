@@ -1,10 +1,17 @@
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Declares the journal format in which blockchain transactions are persisted.</summary>
+/// <summary>Declares the journal format in which blockchain transactions are persisted, and their retention.</summary>
 public static class ChainStores
 {
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new() { JournalFormats = [("chain", () => ChainJournal.Format)] };
+    public static StoreManifest Manifest =>
+        new()
+        {
+            JournalFormats = [("chain", () => ChainJournal.Format)],
+            GetRetentionRules = () =>
+                [new(Journals.Payments, "chain-transactions") { Apply = (_, state, evt) => ((ChainState?)state ?? new()).Apply((IChainEvent)evt) }],
+        };
 }

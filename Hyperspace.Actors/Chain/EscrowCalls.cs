@@ -8,6 +8,9 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal static class EscrowCalls
 {
+    /// <summary>The signature of the function that <see cref="Settle"/> calls.</summary>
+    public const string SettleSignature = "settle(bytes32,uint128,bytes)";
+
     /// <summary>
     /// The time, in seconds, that a payer must wait after requesting to close a channel before it can withdraw. The payee must claim its funds within this
     /// period.
@@ -89,7 +92,7 @@ internal static class EscrowCalls
 
     /// <summary>Encodes a call that pays the payee up to the voucher's amount. The payee must send the transaction.</summary>
     public static byte[] Settle(ReadOnlySpan<byte> channelId, UInt128 cumulative, ReadOnlySpan<byte> signature) =>
-        Abi.EncodeCall("settle(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
+        Abi.EncodeCall(SettleSignature, channelId.ToArray(), cumulative, signature.ToArray());
 
     /// <summary>
     /// Encodes a call that settles the channel like <see cref="Settle"/> and refunds the remainder to the payer. The voucher signature can be empty if the

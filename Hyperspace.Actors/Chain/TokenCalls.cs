@@ -6,6 +6,9 @@ namespace Hyperspace.Actors.Chain;
 /// <summary>Encodes calls to an ERC-20 token that supports EIP-3009. Signatures are 65 bytes (<c>r ‖ s ‖ v</c>).</summary>
 internal static class TokenCalls
 {
+    /// <summary>The signature of the function that <see cref="TransferWithAuthorization"/> calls.</summary>
+    public const string AuthorizedTransferSignature = "transferWithAuthorization(address,address,uint256,uint256,uint256,bytes32,uint8,bytes32,bytes32)";
+
     public static byte[] BalanceOf(ReadOnlySpan<byte> owner) => Abi.EncodeCall("balanceOf(address)", owner.ToArray());
 
     public static byte[] Allowance(ReadOnlySpan<byte> owner, ReadOnlySpan<byte> spender) =>
@@ -22,7 +25,7 @@ internal static class TokenCalls
     /// <summary>Encodes a call that executes an authorized transfer. Any account can send the transaction.</summary>
     public static byte[] TransferWithAuthorization(TransferAuthorization authorization, ReadOnlySpan<byte> signature) =>
         Abi.EncodeCall(
-            "transferWithAuthorization(address,address,uint256,uint256,uint256,bytes32,uint8,bytes32,bytes32)",
+            AuthorizedTransferSignature,
             authorization.From.ToArray(),
             authorization.To.ToArray(),
             authorization.Value,

@@ -44,7 +44,42 @@ public class ChainJournalTests
             .Where(type => type.IsAssignableTo(typeof(IChainEvent)))
             .ToHashSet();
         Assert.Equal(events, Records.Values.Select(record => record.GetType()).ToHashSet());
-        Assert.Equal(events, ChainJournal.Format.Types.ToHashSet());
-        Assert.Equal(Records.Keys.ToHashSet(), ChainJournal.Format.Manifests.ToHashSet());
+        Assert.Equal(events.Append(typeof(ChainState)).ToHashSet(), ChainJournal.Format.Types.ToHashSet());
+        Assert.Equal(Records.Keys.Append("chain-snapshot:1").ToHashSet(), ChainJournal.Format.Manifests.ToHashSet());
     }
+
+    [Theory]
+    [InlineData("chain-submitted:1")]
+    [InlineData("chain-submitted:1", "chain-signed:1")]
+    [InlineData("chain-submitted:1", "chain-signed:1", "chain-executed:1")]
+    [InlineData("chain-submitted:1", "chain-rejected:1")]
+    public void Snapshot_keeps_the_intents_and_nonces(params string[] manifests)
+    {
+        var state = manifests.Select(manifest => Records[manifest]).Aggregate(new ChainState(), (before, evt) => before.Apply(evt));
+        var read = RoundTrip(state);
+        var (intent, readIntent) = (state.Find("close-1")!, read.Find("close-1")!);
+        Assert.Equal(intent.ToView(), readIntent.ToView());
+        Assert.Equal(intent.ContentHash.ToArray(), readIntent.ContentHash.ToArray());
+        Assert.Equal(intent.Signed.Select(signed => signed.Raw.ToArray()), readIntent.Signed.Select(signed => signed.Raw.ToArray()));
+        Assert.Equal(state.Open, read.Open);
+        Assert.Equal(state.NextNonces, read.NextNonces);
+    }
+
+    [Fact]
+    public void Oldest_final_intent_is_evicted_but_claims_never_evict_a_top_up()
+    {
+        var (claim, topUp) = (EscrowCalls.Settle(Hash, 1, new byte[65]), EscrowCalls.TopUp(Hash, 1));
+        var state = RoundTrip(Finish(Finish(new ChainState(), "top-up", topUp), "first", claim));
+        var numbers = Enumerable.Range(0, ChainLimits.MaxFinalTransactions).ToList();
+        state = numbers.Aggregate(state, (before, i) => Finish(before, $"claim-{i}", claim));
+        Assert.Equal((true, false, true), (state.Find("top-up") is not null, state.Find("first") is not null, state.Find("claim-0") is not null));
+        state = numbers.Aggregate(state, (before, i) => Finish(before, $"top-up-{i}", topUp));
+        Assert.Null(state.Find("top-up"));
+        Assert.Equal(2 * ChainLimits.MaxFinalTransactions, state.Intents.Count);
+
+        static ChainState Finish(ChainState state, string id, byte[] data) =>
+            state.Apply(new ChainEvents.Submitted(id, 1, Address, data, At)).Apply(new ChainEvents.Executed(id, Hash, true, 1, Hash, 1, 1, At));
+    }
+
+    private static ChainState RoundTrip(ChainState state) => (ChainState)ChainJournal.Format.FromBytes("chain-snapshot:1", ChainJournal.Format.ToBytes(state));
 }
