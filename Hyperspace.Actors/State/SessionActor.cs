@@ -57,6 +57,13 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         });
         Recover<RecoveryCompleted>(_ => ResolveOpenReservations());
 
+        Command<ExpireSession>(expire =>
+            Expire<ISessionMessage>(
+                expire,
+                _state is { Open.IsEmpty: true, Refundable.IsEmpty: true } && (_state.Ended is not null || !expire.OnlyIfEnded),
+                new Refusal(ErrorCodes.SessionNotFound, $"Session '{id}' was deleted after its retention period. Begin a new session.")
+            )
+        );
         Command<ISessionMessage>(OnCommand);
         Command<PollPayment>(OnPollPayment);
         Command<PaymentStatus>(OnPaymentStatus);

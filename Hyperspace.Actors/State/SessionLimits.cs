@@ -44,6 +44,9 @@ internal static class SessionLimits
     /// <summary>The placeholder that replaces an input or output once the trace has reached <see cref="MaxTraceTextBytes"/>.</summary>
     public const string OmittedPlaceholder = "[left out: the session's trace is full]";
 
+    /// <summary>The placeholder that replaces an input or output after the retention period.</summary>
+    public const string ExpiredPlaceholder = "[deleted after the retention period]";
+
     /// <summary>
     /// Truncates the text of one step in the session's trace to the size limits. If the step's input and output still exceed
     /// <paramref name="remainingTextBytes"/> bytes, both are replaced with a placeholder.
@@ -71,8 +74,8 @@ internal static class SessionLimits
     /// <summary>Returns the size of a step's input and output in bytes, as counted against <see cref="MaxTraceTextBytes"/>.</summary>
     public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);
 
-    /// <summary>Returns the UTF-8 size of a string, or 0 for null and for <see cref="OmittedPlaceholder"/>.</summary>
-    public static int GetByteCount(string? text) => text is null or OmittedPlaceholder ? 0 : Encoding.UTF8.GetByteCount(text);
+    /// <summary>Returns the UTF-8 size of a string, or 0 for null and for a placeholder.</summary>
+    public static int GetByteCount(string? text) => text is null or OmittedPlaceholder or ExpiredPlaceholder ? 0 : Encoding.UTF8.GetByteCount(text);
 
     /// <summary>
     /// Truncates <paramref name="text"/> to at most <paramref name="bytes"/> bytes at a character boundary and appends a marker with the number of bytes

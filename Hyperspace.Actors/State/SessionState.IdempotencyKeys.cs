@@ -42,6 +42,22 @@ internal sealed partial record SessionState
         };
 
     /// <summary>
+    /// Returns the state without the inputs, outputs and cached results of all but the newest steps. Costs and idempotency keys stay, so a retry is not paid.
+    /// </summary>
+    public SessionState WithPayloadsOfNewest(int steps)
+    {
+        var first = Trace.Count - steps;
+        var trace = Trace.ConvertAll(step => step.Index < first ? step with { Input = Expire(step.Input), Output = Expire(step.Output) } : step);
+        return (this with { Trace = trace, TraceTextBytes = trace.Sum(SessionLimits.GetTextBytes) }).WithIdempotentOperations([
+            .. IdempotentOperations.Values.Select(known =>
+                known is { Answer: { } answer } && known.Step < first ? known with { Answer = ToReceiptOnly(answer) } : known
+            ),
+        ]);
+
+        static string? Expire(string? text) => text is null ? null : SessionLimits.ExpiredPlaceholder;
+    }
+
+    /// <summary>
     /// Returns the reply to a lookup of an idempotency key. Returns null if the operation with that key is still running, in which case the lookup must wait.
     /// </summary>
     public object? GetRecallReply(SessionCommands.LookUpIdempotencyKey recall)

@@ -1,10 +1,34 @@
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Declares the journal format in which sessions are stored.</summary>
+/// <summary>Declares the journal format in which sessions are stored, and their retention.</summary>
 public static class StateStores
 {
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new() { JournalFormats = [("state", () => SessionJournal.Format)] };
+    public static StoreManifest Manifest => new() { JournalFormats = [("state", () => SessionJournal.Format)], GetRetentionRules = () => [Sessions] };
+
+    // An idle session is deleted. A session that is in use keeps its budget and idempotency keys, and loses the payloads of its old steps.
+    private static RetentionRule Sessions =>
+        new(Journals.Default, SessionActor.Prefix)
+        {
+            ExpireAsync = (registry, idle, cancellationToken) =>
+                idle.TryDeleteAsync(registry.Get<ActorKeys.Sessions>(), new ExpireSession(new(idle.Id), idle.SequenceNr, idle.IsEarly), cancellationToken),
+            Apply = (_, state, evt) => SessionState.Apply((SessionState?)state, (ISessionEvent)evt),
+            MinEvents = 1,
+            Trim = (
+                evt => evt is SessionEvents.Committed or SessionEvents.Released ? 1 : 0,
+                (state, steps) => ((SessionState)state).WithPayloadsOfNewest(steps)
+            ),
+        };
 }
+
+/// <summary>Prepares an idle session for deletion.</summary>
+/// <param name="SessionId">The session's id.</param>
+/// <param name="SequenceNr">The sequence number of the last event that retention has seen.</param>
+/// <param name="OnlyIfEnded">Whether a session that has not ended is kept.</param>
+internal sealed record ExpireSession(SessionId SessionId, long SequenceNr, bool OnlyIfEnded) : ISessionMessage, IExpireCommand, IInternalMessage;

@@ -83,6 +83,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<TaskListMessages.Acknowledged>(_ => { });
         Command<TrajectoryRecorded>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Task {0}: {1} {2}", _id, refusal.Code, refusal.Message));
+        Command<ExpireTask>(expire =>
+            Expire<ITaskMessage>(expire, _execution.CanExpire, new Refusal(ErrorCodes.NotFound, $"Task '{_id}' was deleted after its retention period."))
+        );
         Command<ReceiveTimeout>(_ => PassivateIfIdle());
         Command<StopEntity>(_ => Context.Stop(Self));
     }

@@ -63,6 +63,7 @@ internal static class TasksJournal
             )
             .Map<TaskListEvents.Listed, TaskListedV1>("task-listed:1", ToMessage, ToRecord)
             .Map<TaskListEvents.Closed, TaskClosedV1>("task-closed:1", ToMessage, ToRecord)
+            .Map<TaskListEvents.Removed, TaskRemovedV1>("task-removed:1", e => new() { Id = e.Id.Value }, m => new(new TaskId(m.Id)))
             .Map<TaskListState, TaskListSnapshotV1>("task-list:1", ToMessage, ToRecord);
 
     private static TaskBegunV1 ToMessage(TaskEvents.Begun record)

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Registry;
@@ -16,5 +17,6 @@ public static class ToolsStores
         )
         {
             JournalFormats = [("tools", () => ToolsJournal.Format)],
+            GetRetentionRules = () => [new(Journals.Default, "tool-registry")],
         };
 }

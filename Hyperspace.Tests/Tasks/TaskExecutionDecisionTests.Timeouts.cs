@@ -86,9 +86,11 @@ public partial class TaskExecutionDecisionTests
         Assert.Equal(paid, task.Do(t => t.OnSettlementDelayed(paid)).Execution.GetView()!.Spent);
         task.Do(t => t.OnSettled(new(paid, IsPrivate: false, MayBeRefunded: true))).Restart().Single<TaskEffects.ReadCost>();
         Assert.True(task.Execution.GetPaymentStatus("r").MayBeRefunded);
+        Assert.False(task.Execution.CanExpire);
 
         task.Do(t => t.OnCostRead(new(Amount.MicroUsdc(0), IsPrivate: false)));
         Assert.Equal(new TaskEffects.ReportRefund(payer), Assert.Single(task.Effects));
         Assert.Equal((true, false), (task.Execution.GetView()!.Spent.IsZero, task.Execution.GetPaymentStatus("r").MayBeRefunded));
+        Assert.True(task.Execution.CanExpire);
     }
 }

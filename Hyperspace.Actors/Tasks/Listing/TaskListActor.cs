@@ -32,6 +32,9 @@ internal static class TaskListMessages
     /// <summary>Reports whether a task has an open question. The status is not persisted. No reply is sent.</summary>
     public sealed record ReportQuestions(TaskId Id, bool HasQuestions);
 
+    /// <summary>Removes a closed task before it is deleted. The reply is <see cref="Acknowledged"/>, or a <see cref="Refusal"/> if the task is open.</summary>
+    public sealed record Remove(TaskId Id);
+
     /// <summary>Requests the worker statistics for a task type. The reply is <see cref="Workers"/>.</summary>
     public sealed record GetWorkers(string TaskType);
 
@@ -76,6 +79,7 @@ internal sealed class TaskListActor : JournaledActor
                 isKnown: _state.Positions.TryGetValue(close.Task.Id, out var position) && _state.Tasks[position].EndedAt is not null
             )
         );
+        Command<TaskListMessages.Remove>(remove => Remove(remove.Id));
         Command<TaskListMessages.ReportEnded>(ended => _settling[ended.Id] = ended);
         Command<TaskListMessages.ReportQuestions>(report => _ = report.HasQuestions ? _asking.Add(report.Id) : _asking.Remove(report.Id));
         Command<TaskListMessages.GetWorkers>(get => Sender.Tell(new TaskListMessages.Workers(_state.GetWorkerStats(get.TaskType))));
@@ -115,6 +119,18 @@ internal sealed class TaskListActor : JournaledActor
             SaveSnapshotEvery(SnapshotEvery, () => _state);
             replyTo.Tell(new TaskListMessages.Acknowledged(id));
         });
+    }
+
+    private void Remove(TaskId id)
+    {
+        var isListed = _state.Positions.TryGetValue(id, out var position);
+        if (isListed && _state.Tasks[position].EndedAt is null)
+        {
+            Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Task '{id}' has not ended."));
+            return;
+        }
+
+        PersistAndAcknowledge(new TaskListEvents.Removed(id), id, isKnown: !isListed);
     }
 
     private void CancelAll(TaskListMessages.CancelAll cancel)

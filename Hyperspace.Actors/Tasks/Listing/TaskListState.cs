@@ -27,6 +27,9 @@ internal static class TaskListEvents
 
     /// <summary>A task ended and its budget was settled.</summary>
     public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At, IReadOnlyList<WorkerOutcome> Outcomes) : ITaskListEvent;
+
+    /// <summary>A task was removed from the list after its retention period.</summary>
+    public sealed record Removed(TaskId Id) : ITaskListEvent;
 }
 
 /// <summary>The immutable, size-limited list of this peer's tasks, together with the worker statistics that are derived from those tasks.</summary>
@@ -53,6 +56,7 @@ internal sealed record TaskListState
         {
             TaskListEvents.Listed listed => Positions.ContainsKey(listed.Id) ? this : Add(listed),
             TaskListEvents.Closed closed => Close(closed),
+            TaskListEvents.Removed removed => this with { Tasks = Tasks.Remove(Positions[removed.Id]), Positions = Positions.Remove(removed.Id) },
             _ => throw new InvalidOperationException($"Unexpected task list event: {evt.GetType().Name}."),
         };
 
