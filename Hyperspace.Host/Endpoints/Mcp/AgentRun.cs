@@ -14,11 +14,16 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="id">The run ID.</param>
 /// <param name="budget">The total budget of all the run's sessions, in USDC.</param>
 /// <param name="api">The peer's API.</param>
-internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
+/// <param name="time">The clock, or null for the system clock.</param>
+internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, TimeProvider? time = null)
 {
     /// <summary>The maximum number of entries in each of a run's caches. A full cache is cleared.</summary>
     private const int MaxCachedEntries = 256;
 
+    // Retention deletes an idle session while searches keep its run in the cache.
+    private static readonly TimeSpan SessionCheckInterval = TimeSpan.FromHours(1);
+
+    private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly SemaphoreSlim _gate = new(1);
     private readonly ConcurrentDictionary<string, Tool> _discoveredTools = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, string> _idempotencyKeys = new(StringComparer.Ordinal);
@@ -30,6 +35,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     private bool _isTaskKnown;
     private string? _sessionId;
     private int _sessionNumber;
+    private long _sessionCheckedAt;
 
     /// <summary>The run ID.</summary>
     public string Id => id;
@@ -96,7 +102,12 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         await _gate.WaitAsync(cancellationToken);
         try
         {
-            return _sessionId ??= await FindOrBeginSessionAsync(cancellationToken);
+            if (_sessionId is null || _time.GetElapsedTime(_sessionCheckedAt) > SessionCheckInterval)
+            {
+                (_sessionId, _sessionCheckedAt) = (await FindOrBeginSessionAsync(cancellationToken), _time.GetTimestamp());
+            }
+
+            return _sessionId;
         }
         finally
         {
