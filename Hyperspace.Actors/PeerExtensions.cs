@@ -16,7 +16,9 @@ using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
@@ -39,10 +41,14 @@ public static class PeerExtensions
     /// <summary>
     /// Adds a complete peer to a host: its identity, network stack, actor system and all features. The host must already have logging configured.
     /// </summary>
-    public static IServiceCollection AddHyperspacePeer(this IServiceCollection services, PeerOptions options)
+    /// <param name="services">The host's services.</param>
+    /// <param name="options">The peer's options.</param>
+    /// <param name="getStores">A function that returns the stores of all components, or null to measure and delete nothing.</param>
+    public static IServiceCollection AddHyperspacePeer(this IServiceCollection services, PeerOptions options, Func<StoreManifest>? getStores = null)
     {
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(options);
+        services.AddSingleton(new PeerStorage(options, getStores ?? (() => new StoreManifest())));
         services.AddSingleton(s => IdentityStore.LoadOrCreate(options.DataDirectory, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddSingleton<ToolSales>();
@@ -98,6 +104,7 @@ public static class PeerExtensions
                 .WithLearning()
                 .WithMemory()
                 .WithTasks()
+                .WithRetention()
                 .WithBootstrap()
         );
     }

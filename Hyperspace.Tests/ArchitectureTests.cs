@@ -40,6 +40,7 @@ public partial class ArchitectureTests
         "Identity",
         "Access",
         "Cluster",
+        "Retention",
         "Search",
         "Indexing",
     ];

@@ -23,3 +23,28 @@ internal sealed class ObservablePeerCounter
         peer.CloseAfterTermination(() => _callbacks.TryRemove(peer, out _));
     }
 }
+
+/// <summary>An observable counter that reports a value for each value of a tag, summed over all peers in this process.</summary>
+internal sealed class TaggedPeerCounter
+{
+    private readonly ConcurrentDictionary<ActorSystem, Func<IEnumerable<(string Tag, long Value)>>> _callbacks = new();
+
+    /// <summary>Creates the counter on a meter.</summary>
+    public TaggedPeerCounter(Meter meter, string name, string unit, string tag, string description) =>
+        meter.CreateObservableUpDownCounter(
+            name,
+            () =>
+                from measured in _callbacks.Values.SelectMany(observe => observe())
+                group measured.Value by measured.Tag into values
+                select new Measurement<long>(values.Sum(), new KeyValuePair<string, object?>(tag, values.Key)),
+            unit,
+            description
+        );
+
+    /// <summary>Includes a peer's values in the sums until the peer's actor system terminates.</summary>
+    public void Add(ActorSystem peer, Func<IEnumerable<(string Tag, long Value)>> observe)
+    {
+        _callbacks[peer] = observe;
+        peer.CloseAfterTermination(() => _callbacks.TryRemove(peer, out _));
+    }
+}

@@ -86,6 +86,9 @@ public static class PeerTelemetry
     internal static ObservablePeerCounter Tools { get; } =
         new(Meter, "hyperspace.tools", "{tool}", "The number of tools that this peer offers to other peers.");
 
+    internal static TaggedPeerCounter Disk { get; } =
+        new(Meter, "hyperspace.disk.usage", "By", "hyperspace.store", "The disk space of each file, folder and PostgreSQL table of this peer.");
+
     internal static void RecordIncome(Amount amount) => Add(Income, amount);
 
     internal static void RecordRefund(Amount amount) => Add(IncomeRefunded, amount);

@@ -23,6 +23,31 @@ public sealed record NodeHealth : IRequest<Health>;
 [Method("node.diagnose"), Repeatable]
 public sealed record NodeDiagnose : IRequest<Diagnosis>;
 
+/// <summary>Returns the disk use of each store and the retention settings.</summary>
+[Method("node.disk"), Repeatable]
+public sealed record NodeDisk : IRequest<DiskUse>;
+
+/// <summary>The disk use of a peer and its retention settings.</summary>
+/// <param name="TotalBytes">The size of all stores.</param>
+/// <param name="Stores">The size of each store, largest first.</param>
+/// <param name="MaxBytes">The size above which traces are deleted earlier, or null if there is no limit.</param>
+/// <param name="RetentionDays">The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited.</param>
+/// <param name="LedgerRetentionDays">The time after which payments are compacted into totals, or null if they never are.</param>
+/// <param name="DaysToFirstDeletion">The time until records from before an upgrade are first deleted, or null if no such deletion is pending.</param>
+public sealed record DiskUse(
+    long TotalBytes,
+    IReadOnlyList<StoreUse> Stores,
+    long? MaxBytes,
+    double? RetentionDays,
+    double? LedgerRetentionDays,
+    double? DaysToFirstDeletion
+);
+
+/// <summary>The disk space of one store.</summary>
+/// <param name="Name">The name of a file or folder in the data directory, or "postgres:" and the name of a table.</param>
+/// <param name="Bytes">The size, including write-ahead logs and indexes.</param>
+public sealed record StoreUse(string Name, long Bytes);
+
 /// <summary>Lists the connected peers.</summary>
 [Method("node.peers"), Repeatable]
 public sealed record NodePeers : IRequest<IReadOnlyList<ConnectedPeer>>;
@@ -211,7 +236,8 @@ public sealed record PartHealth(string Status, [property: JsonIgnore(Condition =
 /// <summary>The result of running diagnostics on a peer.</summary>
 /// <param name="Checked">The checks that were run.</param>
 /// <param name="Findings">The problems found, most severe first. Empty if all checks passed.</param>
-public sealed record Diagnosis(IReadOnlyList<string> Checked, IReadOnlyList<Finding> Findings);
+/// <param name="Disk">The disk use of each store, or null if it was not measured.</param>
+public sealed record Diagnosis(IReadOnlyList<string> Checked, IReadOnlyList<Finding> Findings, DiskUse? Disk = null);
 
 /// <summary>A problem found by a diagnostic check.</summary>
 /// <param name="Part">The check that found the problem, such as "clock", "bootstrap" or "disk".</param>

@@ -6,6 +6,9 @@ internal static class BackgroundFiles
     /// <summary>The name of the log file in the data directory.</summary>
     public const string LogFileName = "peer.log";
 
+    /// <summary>The size above which the log file is rotated, in bytes.</summary>
+    public const long MaxLogBytes = 10_000_000;
+
     /// <summary>The file that stores the options of the last start.</summary>
     public const string ArgumentsFileName = "start-options";
 }

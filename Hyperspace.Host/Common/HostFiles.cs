@@ -40,7 +40,7 @@ internal static class HostFiles
             new DataFile(DataDirectoryLock.FileName),
             new DataFile(PeerLocation.UrlFileName),
             new DataFile(ApiPort.StandbyFileName),
-            new DataFile(BackgroundFiles.LogFileName),
+            new DataFile(BackgroundFiles.LogFileName) { MaxLogBytes = BackgroundFiles.MaxLogBytes },
             new DataFile(BackgroundFiles.ArgumentsFileName)
         );
 }

@@ -305,10 +305,11 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint is UnixDomainSocketEndPoint ? hooks! : api);
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
-        PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options).AddPeerHealth(options));
+        PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options, () => PeerStores.All).AddPeerHealth(options));
         builder.Services.AddSingleton<InterruptedCalls>();
         builder.Services.AddSingleton<PeerActors>(s => new PeerActors(s.GetRequiredService<IReadOnlyActorRegistry>()));
         builder.Services.AddSingleton<NetworkMonitor>();
+        builder.Services.AddSingleton<StorageReport>();
         builder.Services.AddSingleton<PeerDiagnosis>();
         builder.Services.AddSingleton<NodeMethods>();
         builder.Services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));

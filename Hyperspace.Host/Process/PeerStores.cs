@@ -8,6 +8,7 @@ using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
@@ -35,6 +36,7 @@ internal static class PeerStores
         StoreManifest.Combine(
             IdentityStore.Manifest,
             JournalAccess.Manifest,
+            RetentionExtensions.Manifest,
             ClusterStores.Manifest,
             TransportStores.Manifest,
             CirclesStores.Manifest,

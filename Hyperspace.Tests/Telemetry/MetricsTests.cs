@@ -78,6 +78,9 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
         var samples = Samples(await ScrapeAsync());
         Assert.Contains(samples, s => s is { Name: "hyperspace_income_total", Labels: var labels, Value: >= 0.001 } && labels["hyperspace_currency"] == "USDC");
         Assert.Contains(samples, s => s is { Name: "hyperspace_income_returned_total", Value: >= 0.001 });
+        Assert.Contains(samples, s =>
+            s is { Name: "hyperspace_disk_usage_bytes", Labels: var labels, Value: > 0 } && labels["hyperspace_store"] == "journal.db"
+        );
         Assert.Contains(samples, s => s is { Name: "hyperspace_spending_total", Value: >= 0.001 });
         Assert.Contains(samples, s =>
             s is { Name: "hyperspace_tool_served_duration_seconds_count", Labels: var labels, Value: >= 1 }

@@ -19,6 +19,7 @@ internal sealed class PeerDiagnosis(
     NetworkMonitor monitor,
     PeerActors actors,
     PeerHealth health,
+    StorageReport storage,
     FreeSpaceProvider freeSpace
 )
 {
@@ -32,13 +33,15 @@ internal sealed class PeerDiagnosis(
     public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
     {
         var parts = health.CheckAsync();
+        var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options, identity.Wallet.Address, cancellationToken);
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
         string[] alwaysChecked = ["parts", "disk", "permission", "mcp"];
-        return Findings.ToDiagnosis(
+        var (disk, retention) = await report;
+        var diagnosis = Findings.ToDiagnosis(
             [
                 .. alwaysChecked,
                 // List a check as performed only if it had data to evaluate.
@@ -57,8 +60,10 @@ internal sealed class PeerDiagnosis(
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
                 .. await servers,
                 .. await chains,
+                .. retention,
             ]
         );
+        return diagnosis with { Disk = disk };
     }
 
     /// <summary>Returns a diagnostic finding that describes an MCP server's problem, or null if the server has no problem.</summary>

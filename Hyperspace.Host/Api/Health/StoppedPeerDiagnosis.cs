@@ -2,6 +2,7 @@ using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Retention;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Keys;
@@ -71,9 +72,11 @@ internal sealed class StoppedPeerDiagnosis(
             DirectoryFindings.CheckKeys(dataDirectory, stores),
             .. DirectoryFindings.CheckJournals(dataDirectory, stores),
         ];
+        DiskUse? disk = null;
         try
         {
             var (options, port) = settings();
+            disk = StorageReport.ToDiskUse(new PeerStorage(options, () => stores).Measure(), options.Retention);
             findings.AddRange([.. await CheckDatabaseAndPortsAsync(options, port, cancellationToken), .. await CheckNetworkAsync(options, cancellationToken)]);
             if (options.Chains.Count > 0 && IdentityStore.Exists(dataDirectory) && DirectoryFindings.CheckKeys(dataDirectory, stores) is null)
             {
@@ -87,7 +90,10 @@ internal sealed class StoppedPeerDiagnosis(
             findings.Add(Findings.FromMessage("settings", e.Message, "Correct the setting and start the peer again."));
         }
 
-        return Findings.ToDiagnosis(_checked, findings);
+        return Findings.ToDiagnosis(_checked, findings) with
+        {
+            Disk = disk,
+        };
     }
 
     private Finding CreateNotRunningFinding(string problem) =>

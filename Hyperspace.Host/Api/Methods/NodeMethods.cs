@@ -33,6 +33,7 @@ internal sealed class NodeMethods(
     ActorSystem system,
     PeerHealth health,
     PeerDiagnosis diagnosis,
+    StorageReport storage,
     IHostApplicationLifetime lifetime,
     TimeProvider time
 )
@@ -47,6 +48,7 @@ internal sealed class NodeMethods(
             ApiMethod.Create((Dto.NodeStop _, CancellationToken _) => Task.FromResult(Stop())),
             ApiMethod.Create((Dto.NodeHealth _, CancellationToken _) => health.CheckAsync()),
             ApiMethod.Create((Dto.NodeDiagnose _, CancellationToken ct) => diagnosis.DiagnoseAsync(ct)),
+            ApiMethod.Create(async (Dto.NodeDisk _, CancellationToken ct) => (await storage.CreateAsync(ct)).Disk),
             ApiMethod.Create(
                 async (Dto.NodePeers _, CancellationToken ct) =>
                     (IReadOnlyList<Dto.ConnectedPeer>)await Task.WhenAll(monitor.GetPaths().Select(p => DescribeAsync(p.Peer, p.Path, ct)))

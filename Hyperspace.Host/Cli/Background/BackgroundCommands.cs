@@ -92,6 +92,8 @@ internal static class BackgroundCommands
 
                 while (parsed.GetValue(follow))
                 {
+                    // Rotation truncates the file.
+                    file.Position = file.Position > file.Length ? 0 : file.Position;
                     Console.Out.Write(await reader.ReadToEndAsync(cancellationToken));
                     await Task.Delay(PollInterval, cancellationToken);
                 }

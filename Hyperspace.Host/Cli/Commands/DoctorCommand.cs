@@ -127,5 +127,10 @@ internal static class DoctorCommand
         {
             Console.Out.WriteLine($"{"healthy", -8} {string.Join(", ", healthy)}");
         }
+
+        if (diagnosis.Disk is { } disk)
+        {
+            Console.Out.WriteLine($"{"disk", -8} {StorageReport.Describe(disk)}");
+        }
     }
 }

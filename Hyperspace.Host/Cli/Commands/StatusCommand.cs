@@ -38,7 +38,13 @@ internal static class StatusCommand
                 info!["health"] = await client.CallAsync("node.health", null, ct);
                 info["peers"] = await client.CallAsync("node.peers", null, ct);
                 info["today"] = await GetTodayAsync(client, ct);
-                info["findings"] = JsonSerializer.SerializeToNode((await DoctorCommand.GetDiagnosisAsync(client, ct)).Findings, ApiJson.Options);
+                var diagnosis = await DoctorCommand.GetDiagnosisAsync(client, ct);
+                info["findings"] = JsonSerializer.SerializeToNode(diagnosis.Findings, ApiJson.Options);
+                if (diagnosis.Disk is not null)
+                {
+                    info["disk"] = JsonSerializer.SerializeToNode(diagnosis.Disk, ApiJson.Options);
+                }
+
                 return info;
             },
             PrintStatus
@@ -88,6 +94,12 @@ internal static class StatusCommand
             info["strangers"] =
                 $"{today["strangerCreditUsed"]} of {today["strangerCredit"]} USDC credit and "
                 + $"{today["strangerCallsUsed"]} of {today["strangerCalls"]} free calls used today";
+        }
+
+        if (info["disk"].Deserialize<DiskUse>(ApiJson.Options) is { } disk)
+        {
+            info["disk"] = StorageReport.Describe(disk);
+            info["retention"] = StorageReport.DescribeRetention(disk);
         }
 
         var inProgress = info["underway"].Deserialize<IReadOnlyList<LongWork>>(ApiJson.Options)!;

@@ -159,6 +159,7 @@ internal sealed class StartOptions
             + "Grant access with 'hyperspace akka allow' (default: off). [env: HYPERSPACE_AKKA_LISTEN]",
     };
 
+    private readonly RetentionCommandOptions _retention = new();
     private readonly DatabaseOption _database = new();
     private readonly LogOptions _log = new();
 
@@ -209,6 +210,7 @@ internal sealed class StartOptions
             _localTools.Folders,
             _localTools.Search,
             _akka,
+            .. _retention.All,
             _database.Url,
             _database.Cluster,
             _database.Listen,
@@ -259,6 +261,7 @@ internal sealed class StartOptions
             RefundsFailedCalls = !Settings.IsSet(parsed, _noRefunds),
             Chains = ChainsFile.Read(Settings.Resolve(parsed, _chains, "CHAINS", "").Text is { Length: > 0 } file ? file : null, data),
             Stripe = _stripe.Read(parsed),
+            Retention = _retention.Read(parsed),
         };
         return (options, ParsePort(Settings.Resolve(parsed, _apiPort, "API_PORT", $"{PeerOptions.DefaultApiPort}")));
     }

@@ -1,0 +1,59 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Retention;
+
+/// <summary>The disk space that a file, folder or PostgreSQL table occupies.</summary>
+/// <param name="Name">The name in the data directory, or <c>postgres:</c> and the name of the table.</param>
+/// <param name="Bytes">The size, including write-ahead logs and indexes.</param>
+public sealed record StoreSize(string Name, long Bytes);
+
+/// <summary>The retention that currently applies.</summary>
+/// <param name="Shortened">The retention period of traces if the disk limit has shortened it, or null.</param>
+/// <param name="TimeToFirstDeletion">The time until records from before an upgrade are first deleted, or null if no such deletion is pending.</param>
+/// <param name="Error">The reason why the last sweep failed, or null.</param>
+public sealed record RetentionStatus(TimeSpan? Shortened, TimeSpan? TimeToFirstDeletion, string? Error);
+
+/// <summary>Measures the stores of a peer.</summary>
+/// <param name="options">The peer's options.</param>
+/// <param name="getStores">A function that returns the peer's stores. It is called on first use, so that startup does not pay for it.</param>
+public sealed class PeerStorage(PeerOptions options, Func<StoreManifest> getStores)
+{
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
+    private readonly Lazy<StoreManifest> _stores = new(getStores);
+
+    /// <summary>The peer's options.</summary>
+    public PeerOptions Options => options;
+
+    internal StoreManifest Stores => _stores.Value;
+
+    /// <summary>Returns the size of each store that exists, largest first. The tables of an unreachable database are omitted.</summary>
+    public IReadOnlyList<StoreSize> Measure() =>
+        [
+            .. Stores
+                .Files.Select(file => new StoreSize(file.Name, file.Measure(options.DataDirectory)))
+                .Concat(JournalAccess.MeasureDatabase(options).Select(table => new StoreSize($"postgres:{table.Name}", table.Bytes)))
+                .Where(store => store.Bytes > 0)
+                .OrderByDescending(store => store.Bytes),
+        ];
+
+    /// <summary>Returns the retention that currently applies, or null if the journal does not respond.</summary>
+    /// <param name="registry">The running peer's actors.</param>
+    /// <param name="usedBytes">The size of all stores.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
+    public static async Task<RetentionStatus?> GetRetentionAsync(IReadOnlyActorRegistry registry, long usedBytes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var request = new RetentionActor.GetStatus(usedBytes);
+            return await registry.Get<RetentionActor>().Ask<object>(request, StatusTimeout, cancellationToken).ConfigureAwait(false) as RetentionStatus;
+        }
+        catch (AskTimeoutException)
+        {
+            // The journal's own health check reports the cause.
+            return null;
+        }
+    }
+}

@@ -1,0 +1,141 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Retention;
+
+/// <summary>
+/// Runs one <see cref="RetentionSweep"/> at a time. The state is stored in the default journal, so a backup or failover keeps it together with the positions
+/// that it refers to. Each sweep starts with an event, so it never deletes the newest row, whose position SQLite would reuse.
+/// </summary>
+internal sealed class RetentionActor : JournaledActor
+{
+    /// <summary>The id of the singleton entity.</summary>
+    public const string EntityId = "all";
+
+    /// <summary>The interval between <see cref="Tick"/> messages.</summary>
+    public static readonly TimeSpan TickInterval = TimeSpan.FromMinutes(5);
+
+    private readonly PeerStorage _storage;
+    private readonly TimeProvider _time;
+    private readonly RetentionSweep _sweep;
+    private readonly CancellationTokenSource _stopping = new();
+    private RetentionState? _state;
+    private IActorRef? _sweepCaller;
+    private IActorRef? _nextCaller;
+    private long? _sweptAt;
+    private long _ticks;
+    private string? _error;
+
+    public RetentionActor(PeerStorage storage, IReadOnlyActorRegistry registry, TimeProvider time)
+        : base("retention", Journals.Default)
+    {
+        (_storage, _time, _sweep) = (storage, time, new RetentionSweep(storage, Context.System, registry, time));
+        Recover<RetentionState>(state => _state = state);
+        Command<Tick>(_ =>
+        {
+            // A deletion takes two sweeps, and some peers never run for an hour.
+            if (++_ticks <= 2 || _ticks % (long)(RetentionLimits.SweepInterval / TickInterval) == 0)
+            {
+                Begin(ActorRefs.Nobody);
+            }
+        });
+        Command<Sweep>(_ => Begin(Sender));
+        Command<Measured>(OnMeasured);
+        Command<Swept>(End);
+        Command<GetStatus>(get => GetStatusAsync(_state, _error, get.UsedBytes).PipeTo(Sender, failure: e => new RetentionStatus(null, null, e.Message)));
+        Command<StopEntity>(_ => Context.Stop(Self));
+    }
+
+    protected override object WriteFailedReply => new Refusal(ErrorCodes.JournalFailed, "The state of retention could not be persisted. Nothing was deleted.");
+
+    protected override void PostStop()
+    {
+        _stopping.Cancel();
+        _stopping.Dispose();
+        base.PostStop();
+    }
+
+    private void Begin(IActorRef caller)
+    {
+        if (_sweepCaller is not null)
+        {
+            _nextCaller = caller.IsNobody() ? _nextCaller : caller;
+            return;
+        }
+
+        _sweepCaller = caller;
+        var state = _state;
+        Task.Run(() => MeasureAsync(state)).PipeTo(Self, failure: e => new Swept(e.Message));
+    }
+
+    private async Task<Measured> MeasureAsync(RetentionState? state) =>
+        new(
+            state ?? await _sweep.CreateStateAsync().ConfigureAwait(false),
+            await _sweep.GetPositionsAsync().ConfigureAwait(false),
+            await _sweep.GetUsedBytesAsync().ConfigureAwait(false)
+        );
+
+    private async Task<RetentionStatus> GetStatusAsync(RetentionState? state, string? error, long usedBytes)
+    {
+        state ??= await _sweep.CreateStateAsync().ConfigureAwait(false);
+        return new(state.Shortened, state.GetTimeToFirstDeletion(usedBytes, _storage.Options.Retention), error);
+    }
+
+    private void OnMeasured(Measured measured)
+    {
+        var (options, now) = (_storage.Options.Retention, _time.GetTimestamp());
+        var next = measured.State.Advance(_time.GetElapsedTime(_sweptAt ?? now, now), _time.GetUtcNow(), measured.Positions, measured.UsedBytes, options);
+        if ((_sweptAt is null || next.Age.Days != measured.State.Age.Days) && next.GetTimeToFirstDeletion(measured.UsedBytes, options) is { } left)
+        {
+            Log.Warning(
+                "This version deletes old sessions and tasks, and compacts old payments into totals. The first deletion is in {0} days. "
+                    + "To keep everything, start the peer with --retention unlimited --ledger-retention unlimited --max-disk unlimited.",
+                Math.Ceiling(left.TotalDays)
+            );
+        }
+
+        _sweptAt = now;
+        PersistFor(_sweepCaller!, next, written =>
+        {
+            _state = written;
+            DeleteMessages(LastSequenceNr - 1);
+            var stopping = _stopping.Token;
+            Task.Run(() => _sweep.RunAsync(written.GetCutoffs(options), stopping), stopping)
+                .PipeTo(Self, success: error => new Swept(error), failure: e => new Swept(e.Message));
+        });
+    }
+
+    private void End(Swept swept)
+    {
+        if (swept.Error is not null)
+        {
+            Log.Warning("Failed to delete some old records; will retry: {0}", swept.Error);
+        }
+
+        _sweepCaller!.Tell(swept);
+        (_sweepCaller, _error) = (null, swept.Error);
+        if (_nextCaller is { } next)
+        {
+            _nextCaller = null;
+            Begin(next);
+        }
+    }
+
+    /// <summary>A periodic message that starts a sweep when one is due.</summary>
+    public sealed record Tick;
+
+    /// <summary>Runs a sweep now, or after the running one. The reply is <see cref="Swept"/>.</summary>
+    public sealed record Sweep;
+
+    /// <summary>The result of a sweep, with the first error or null.</summary>
+    public sealed record Swept(string? Error);
+
+    /// <summary>Requests the <see cref="RetentionStatus"/> for the given size of all stores.</summary>
+    public sealed record GetStatus(long UsedBytes);
+
+    private sealed record Measured(RetentionState State, JournalPositions Positions, long UsedBytes);
+}

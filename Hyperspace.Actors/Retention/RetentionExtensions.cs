@@ -1,0 +1,70 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Retention.Journal;
+using Hyperspace.Actors.Telemetry;
+
+namespace Hyperspace.Actors.Retention;
+
+/// <summary>Extension methods that add retention to a peer.</summary>
+public static class RetentionExtensions
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest => new() { JournalFormats = [("retention", () => Format)] };
+
+    internal static JournalFormat Format { get; } =
+        new JournalFormat().Map<RetentionState, RetentionStateV1>(
+            "retention-state:1",
+            state =>
+                new()
+                {
+                    WallTicks = state.Wall.UtcTicks,
+                    IsUpgrade = state.IsUpgrade,
+                    AgeTicks = state.Age.Ticks,
+                    GapTicks = state.Gap.Ticks,
+                    ShortenedTicks = state.Shortened?.Ticks ?? 0,
+                    Marks =
+                    {
+                        state.Marks.Select(mark => new RetentionMarkV1
+                        {
+                            AgeTicks = mark.Age.Ticks,
+                            DefaultPosition = mark.Positions.Default,
+                            PaymentsPosition = mark.Positions.Payments,
+                        }),
+                    },
+                },
+            m =>
+                new(new DateTimeOffset(m.WallTicks, TimeSpan.Zero), m.IsUpgrade)
+                {
+                    Age = new(m.AgeTicks),
+                    Gap = new(m.GapTicks),
+                    Shortened = m.ShortenedTicks == 0 ? null : new TimeSpan(m.ShortenedTicks),
+                    Marks = [.. m.Marks.Select(mark => new RetentionMark(new(mark.AgeTicks), new(mark.DefaultPosition, mark.PaymentsPosition)))],
+                }
+        );
+
+    /// <summary>Deletes old records periodically and reports disk use as a metric. Requires the <see cref="PeerStorage"/> service.</summary>
+    public static AkkaConfigurationBuilder WithRetention(this AkkaConfigurationBuilder builder) =>
+        builder
+            .WithJournalFormat("hyperspace-retention", SerializerIds.Retention, Format)
+            .WithEntities<RetentionActor>(
+                "retention",
+                (_, registry, resolver) =>
+                {
+                    var (storage, time) = (resolver.GetService<PeerStorage>(), resolver.GetService<TimeProvider>());
+                    return _ => ActorProps.Create(() => new RetentionActor(storage, registry, time));
+                },
+                _ => RetentionActor.EntityId
+            )
+            .WithActors(
+                (system, registry, resolver) =>
+                {
+                    var (interval, storage) = (RetentionActor.TickInterval, resolver.GetService<PeerStorage>());
+                    system.Scheduler.ScheduleTellRepeatedly(interval, interval, registry.Get<RetentionActor>(), new RetentionActor.Tick(), ActorRefs.NoSender);
+                    PeerTelemetry.Disk.Add(system, () => storage.Measure().Select(store => (store.Name, store.Bytes)));
+                }
+            );
+}

@@ -1,0 +1,122 @@
+using System.Collections.Immutable;
+using Hyperspace.Actors.Configuration;
+
+namespace Hyperspace.Actors.Retention;
+
+/// <summary>A position in each journal.</summary>
+internal readonly record struct JournalPositions(long Default, long Payments);
+
+/// <summary>The positions that the journals had reached at a value of <see cref="RetentionState.Age"/>.</summary>
+internal readonly record struct RetentionMark(TimeSpan Age, JournalPositions Positions);
+
+/// <summary>The journal positions up to which events are old.</summary>
+/// <param name="Traces">The position in the default journal, after the disk limit is applied.</param>
+/// <param name="ConfiguredTraces">The position in the default journal without the disk limit.</param>
+/// <param name="Ledger">The position in the payments journal.</param>
+internal readonly record struct RetentionCutoffs(long Traces, long ConfiguredTraces, long Ledger);
+
+/// <summary>
+/// Measures the age of journal events without trusting their timestamps or the wall clock. Each sweep marks the journals' positions on a clock that counts
+/// monotonic running time and plausible downtime. This type is immutable and does no I/O.
+/// </summary>
+/// <param name="Wall">The wall time that corresponds to <see cref="Age"/>.</param>
+/// <param name="IsUpgrade">Whether the journals have records from a version without retention.</param>
+internal sealed record RetentionState(DateTimeOffset Wall, bool IsUpgrade)
+{
+    private const double ShorteningFactor = 0.8;
+    private static readonly TimeSpan GapTolerance = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan AllMarksPeriod = TimeSpan.FromDays(2);
+
+    /// <summary>The time since the first sweep.</summary>
+    public TimeSpan Age { get; init; }
+
+    /// <summary>The difference between the wall clock and <see cref="Wall"/> at the last sweep. It counts only if the next sweep confirms it.</summary>
+    public TimeSpan Gap { get; init; }
+
+    /// <summary>The retention period of traces that the disk limit enforces, or null if the configured period applies.</summary>
+    public TimeSpan? Shortened { get; init; }
+
+    /// <summary>The marks, oldest first: one per sweep for two days, and then one per day.</summary>
+    public ImmutableList<RetentionMark> Marks { get; init; } = [];
+
+    private bool IsInNoticePeriod => IsUpgrade && Age < RetentionLimits.UpgradeNotice;
+
+    /// <summary>Returns the state at the start of a sweep.</summary>
+    /// <param name="elapsed">The monotonic time since this process's previous sweep.</param>
+    /// <param name="now">The wall time.</param>
+    /// <param name="positions">The positions of the newest events.</param>
+    /// <param name="usedBytes">The size of all stores.</param>
+    /// <param name="options">The configured limits.</param>
+    public RetentionState Advance(TimeSpan elapsed, DateTimeOffset now, JournalPositions positions, long usedBytes, RetentionOptions options)
+    {
+        var gap = now - (Wall + elapsed);
+        var isPlausible = gap.Duration() <= RetentionLimits.MaxDowntime;
+        var downtime = isPlausible && gap > TimeSpan.Zero ? gap : TimeSpan.Zero;
+
+        // A clock that is slightly behind is not adopted, because its correction would then count as downtime.
+        var isAdopted = (gap - Gap).Duration() <= GapTolerance && (!isPlausible || gap > TimeSpan.Zero);
+        var next = isAdopted
+            ? this with
+            {
+                Age = Age + elapsed + downtime,
+                Wall = now,
+                Gap = TimeSpan.Zero,
+            }
+            : this with
+            {
+                Age = Age + elapsed,
+                Wall = Wall + elapsed,
+                Gap = gap,
+            };
+
+        // The mark includes unconfirmed downtime, so that the confirmation does not age the events that were written after the restart.
+        return next.WithMark(new RetentionMark(Age + elapsed + downtime, positions), options).WithDiskUse(usedBytes, next.Age - Age, options);
+    }
+
+    /// <summary>Returns the positions up to which events are old.</summary>
+    public RetentionCutoffs GetCutoffs(RetentionOptions options) =>
+        IsInNoticePeriod
+            ? default
+            : new(FindPositions(Min(Shortened, options.Traces)).Default, FindPositions(options.Traces).Default, FindPositions(options.Ledger).Payments);
+
+    /// <summary>Returns the time until records from before the upgrade are first deleted, or null if that has happened or never will.</summary>
+    public TimeSpan? GetTimeToFirstDeletion(long usedBytes, RetentionOptions options)
+    {
+        var period = usedBytes > options.MaxDiskBytes ? TimeSpan.Zero : Min(Shortened, Min(options.Traces, options.Ledger));
+        var first = period > RetentionLimits.UpgradeNotice ? period : RetentionLimits.UpgradeNotice;
+        return IsUpgrade && first != TimeSpan.MaxValue && Age < first ? first - Age : null;
+    }
+
+    private static TimeSpan Min(TimeSpan? a, TimeSpan b) => a < b ? a.Value : b;
+
+    private JournalPositions FindPositions(TimeSpan period) => Marks.FindLast(mark => Age - mark.Age >= period).Positions;
+
+    private RetentionState WithMark(RetentionMark mark, RetentionOptions options)
+    {
+        // A journal that was replaced by an older copy reuses its positions.
+        var marks = Marks
+            .ConvertAll(old =>
+                old with
+                {
+                    Positions = new(Math.Min(old.Positions.Default, mark.Positions.Default), Math.Min(old.Positions.Payments, mark.Positions.Payments)),
+                }
+            )
+            .Add(mark);
+        var longest = Min(options.Traces > options.Ledger ? options.Traces : options.Ledger, RetentionLimits.MaxPeriod);
+        return this with { Marks = [.. marks.Where((old, i) => i == marks.Count - 1 || !IsSuperseded(old, marks[i + 1]))] };
+
+        bool IsSuperseded(RetentionMark old, RetentionMark next) =>
+            Age - next.Age >= longest || (Age - next.Age > AllMarksPeriod && old.Age.Days == next.Age.Days);
+    }
+
+    private RetentionState WithDiskUse(long usedBytes, TimeSpan elapsed, RetentionOptions options)
+    {
+        if (usedBytes <= options.MaxDiskBytes || IsInNoticePeriod)
+        {
+            return this with { Shortened = Shortened + elapsed < Min(options.Traces, RetentionLimits.MaxPeriod) ? Shortened + elapsed : null };
+        }
+
+        var shorter = Min(Shortened, Min(options.Traces, Age - Marks[0].Age)) * ShorteningFactor;
+        return this with { Shortened = shorter > RetentionLimits.MinPeriod ? shorter : RetentionLimits.MinPeriod };
+    }
+}

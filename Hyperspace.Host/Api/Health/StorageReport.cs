@@ -1,0 +1,87 @@
+using System.Globalization;
+using Akka.Hosting;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Retention;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Api.Health;
+
+/// <summary>Reports a peer's disk use and the problems of retention.</summary>
+internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry registry)
+{
+    // Smaller stores, such as keys and settings, appear only in the JSON.
+    private const long MinListedBytes = 100_000;
+
+    /// <summary>Measures the running peer's stores.</summary>
+    public async Task<(DiskUse Disk, IReadOnlyList<Finding> Findings)> CreateAsync(CancellationToken cancellationToken)
+    {
+        var stores = await Task.Run(storage.Measure, cancellationToken);
+        var status = await PeerStorage.GetRetentionAsync(registry, stores.Sum(store => store.Bytes), cancellationToken);
+        var disk = ToDiskUse(stores, storage.Options.Retention, status);
+        return (disk, [.. Check(disk, status)]);
+    }
+
+    /// <summary>Converts sizes and settings to the API's result.</summary>
+    public static DiskUse ToDiskUse(IReadOnlyList<StoreSize> stores, RetentionOptions options, RetentionStatus? status = null) =>
+        new(
+            stores.Sum(store => store.Bytes),
+            [.. stores.Select(store => new StoreUse(store.Name, store.Bytes))],
+            options.MaxDiskBytes == long.MaxValue ? null : options.MaxDiskBytes,
+            ToDays(status?.Shortened ?? options.Traces),
+            ToDays(options.Ledger),
+            ToDays(status?.TimeToFirstDeletion)
+        );
+
+    /// <summary>Returns one line with the total, the limits and the larger stores.</summary>
+    public static string Describe(DiskUse disk)
+    {
+        var limit = disk.MaxBytes is { } max ? $" of {ByteSize.Format(max)}" : "";
+        var stores = string.Join(
+            ", ",
+            disk.Stores.Where(store => store.Bytes >= MinListedBytes).Select(store => $"{store.Name} {ByteSize.Format(store.Bytes)}")
+        );
+        return $"{ByteSize.Format(disk.TotalBytes)}{limit}{(stores.Length > 0 ? $" ({stores})" : "")}";
+    }
+
+    /// <summary>Returns one line with the retention periods.</summary>
+    public static string DescribeRetention(DiskUse disk) =>
+        $"traces {FormatDays(disk.RetentionDays)}, individual payments {FormatDays(disk.LedgerRetentionDays)}";
+
+    private static IEnumerable<Finding> Check(DiskUse disk, RetentionStatus? status)
+    {
+        if (disk.DaysToFirstDeletion is { } days)
+        {
+            yield return Findings.Warning(
+                "retention",
+                "This version deletes old sessions and tasks, and compacts old payments into totals. "
+                    + $"The first deletion is in {FormatDays(Math.Ceiling(days))}.",
+                "To archive the records, run 'hyperspace backup'. To keep them, set --retention, --ledger-retention and --max-disk to unlimited."
+            );
+        }
+
+        if (status?.Shortened is not null)
+        {
+            yield return Findings.Warning(
+                "retention",
+                $"The stores reached the disk limit, so traces are kept for only {FormatDays(disk.RetentionDays)}. Disk use: {Describe(disk)}.",
+                "Raise --max-disk, or lower --retention or --ledger-retention. Notes, lessons and account totals are never deleted."
+            );
+        }
+
+        if (status?.Error is { } error)
+        {
+            yield return Findings.Warning("retention", $"Some old records could not be deleted: {error}", "Check the disk. The peer tries again every hour.");
+        }
+    }
+
+    private static double? ToDays(TimeSpan? time) => time is { } known && known != TimeSpan.MaxValue ? Math.Round(known.TotalDays, 1) : null;
+
+    private static string FormatDays(double? days) =>
+        days switch
+        {
+            null => "unlimited",
+            1 => "1 day",
+            _ => string.Create(CultureInfo.InvariantCulture, $"{days} days"),
+        };
+}

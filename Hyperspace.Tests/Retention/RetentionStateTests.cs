@@ -1,0 +1,111 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Retention;
+
+namespace Hyperspace.Tests.Retention;
+
+/// <summary>Simulates hourly sweeps of journals whose position is the number of hours since the start.</summary>
+public class RetentionStateTests
+{
+    private const int Day = 24;
+    private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private RetentionOptions _options = new();
+    private RetentionState _state = new(Start, IsUpgrade: false);
+    private int _hour;
+
+    private RetentionCutoffs Cutoffs => _state.GetCutoffs(_options);
+
+    [Fact]
+    public void Events_expire_within_a_day_after_their_period_and_the_marks_stay_few()
+    {
+        Run(30 * Day);
+        Assert.Equal(default, Cutoffs);
+        Run(335 * Day);
+        Assert.InRange(_hour - Cutoffs.Traces, 30 * Day, 31 * Day);
+        Assert.InRange(_hour - Cutoffs.Ledger, 90 * Day, 91 * Day);
+        Assert.InRange(_state.Marks.Count, 90, 145);
+    }
+
+    [Theory]
+    [InlineData(365, 1)]
+    [InlineData(365, 48)]
+    [InlineData(-20_000, 1)]
+    [InlineData(-20_000, 48)]
+    [InlineData(5, 1)]
+    [InlineData(-5, 48)]
+    public void Wrong_clock_expires_nothing_early(int days, int sweeps)
+    {
+        Run(10 * Day);
+        Run(sweeps, clockError: TimeSpan.FromDays(days));
+        Run(40 * Day);
+        Assert.InRange(_hour - Cutoffs.Traces, 30 * Day, 31 * Day);
+    }
+
+    [Theory]
+    [InlineData(3, 3)]
+    [InlineData(8, 0)]
+    public void Downtime_counts_only_if_it_is_plausible(int days, int counted)
+    {
+        Run(Day);
+        _hour += days * Day;
+        Run(Day);
+        Assert.Equal(TimeSpan.FromDays(2 + counted), _state.Age);
+    }
+
+    [Fact]
+    public void Disk_limit_shortens_only_the_traces_to_at_least_a_day_and_the_period_then_recovers()
+    {
+        Run(40 * Day);
+        Run(3 * Day, usedBytes: long.MaxValue);
+        Assert.Equal((Day, 0), (_hour - Cutoffs.Traces, Cutoffs.Ledger));
+        Assert.InRange(_hour - Cutoffs.ConfiguredTraces, 30 * Day, 31 * Day);
+        Run(30 * Day);
+        Assert.Null(_state.Shortened);
+    }
+
+    [Fact]
+    public void Upgraded_peer_deletes_nothing_for_a_week_even_above_the_disk_limit()
+    {
+        _state = _state with { IsUpgrade = true };
+        Assert.Equal(TimeSpan.FromDays(30), _state.GetTimeToFirstDeletion(0, _options));
+        Run(6 * Day, usedBytes: long.MaxValue);
+        Assert.Equal((default, TimeSpan.FromDays(1)), (Cutoffs, _state.GetTimeToFirstDeletion(long.MaxValue, _options)));
+        Run(2 * Day, usedBytes: long.MaxValue);
+        Assert.True(Cutoffs.Traces > 0);
+        Assert.Null(_state.GetTimeToFirstDeletion(long.MaxValue, _options));
+    }
+
+    [Fact]
+    public void Unlimited_retention_expires_nothing()
+    {
+        _options = new RetentionOptions
+        {
+            Traces = TimeSpan.MaxValue,
+            Ledger = TimeSpan.MaxValue,
+            MaxDiskBytes = long.MaxValue,
+        };
+        _state = _state with { IsUpgrade = true };
+        Run(100 * Day, usedBytes: long.MaxValue);
+        Assert.Equal(default, Cutoffs);
+        Assert.Null(_state.GetTimeToFirstDeletion(0, _options));
+    }
+
+    [Fact]
+    public void State_round_trips_through_the_journal()
+    {
+        _state = _state with { IsUpgrade = true };
+        Run(8 * Day, usedBytes: long.MaxValue);
+        Run(1, clockError: TimeSpan.FromDays(-1));
+        var read = (RetentionState)RetentionExtensions.Format.FromBytes("retention-state:1", RetentionExtensions.Format.ToBytes(_state));
+        Assert.Equal(_state.Marks, read.Marks);
+        Assert.Equal(_state, read with { Marks = _state.Marks });
+    }
+
+    private void Run(int sweeps, TimeSpan clockError = default, long usedBytes = 0)
+    {
+        for (var i = 0; i < sweeps; i++)
+        {
+            _hour++;
+            _state = _state.Advance(TimeSpan.FromHours(1), Start.AddHours(_hour) + clockError, new(_hour, _hour), usedBytes, _options);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.State;
+using Hyperspace.Client;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Mcp;
+using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Clusters;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Retention;
+
+/// <summary>Tests retention on real peers whose clock skips months.</summary>
+public class RetentionTests
+{
+    [Fact]
+    public Task Old_records_are_deleted_and_the_accounts_stay_correct() => RunFourMonthsAsync(null, "journal.db");
+
+    [Fact]
+    public async Task Upgraded_peer_warns_before_the_first_deletion_and_shows_its_disk_use()
+    {
+        await using var peer = await CirclePeer.StartAsync("old");
+        await peer.CallAsync("state.begin", new { budget = new { max = 1 } });
+        Assert.Null((await peer.CallAsync("node.disk"))["daysToFirstDeletion"]);
+        using (var journal = SqliteJournals.Open(peer.DataDirectory, Journals.Default))
+        {
+            journal.Execute($"UPDATE journal SET created = created - {TimeSpan.FromDays(400).Ticks}");
+        }
+
+        var diagnosis = await peer.CallAsync("node.diagnose");
+        var finding = Assert.Single(diagnosis["findings"]!.AsArray(), finding => (string?)finding!["part"] == "retention")!;
+        Assert.EndsWith("The first deletion is in 30 days.", (string)finding["problem"]!, StringComparison.Ordinal);
+        Assert.Contains(diagnosis["disk"]!["stores"]!.AsArray(), store => (string?)store!["name"] == "payments.db" && (long)store["bytes"]! > 0);
+    }
+
+    [Fact]
+    public void Log_above_its_limit_is_rotated_once()
+    {
+        var directory = Directory.CreateTempSubdirectory("hyperspace-log-");
+        var (log, path) = (new DataFile("log") { MaxLogBytes = 4 }, Path.Combine(directory.FullName, "log"));
+        foreach (var text in (string[])["first", "second", "end"])
+        {
+            File.AppendAllText(path, text);
+            log.Rotate(directory.FullName);
+        }
+
+        Assert.Equal(("second", "end", 9), (File.ReadAllText(path + ".1"), File.ReadAllText(path), log.Measure(directory.FullName)));
+        directory.Delete(recursive: true);
+    }
+
+    [Fact]
+    public void File_of_an_earlier_version_is_rewritten_to_return_its_free_space()
+    {
+        var directory = Directory.CreateTempSubdirectory("hyperspace-shrink-");
+        var path = Path.Combine(directory.FullName, "old.db");
+        using (var file = SqliteFile.Open(path, "CREATE TABLE t (a); INSERT INTO t VALUES (1), (zeroblob(1000000)); DELETE FROM t WHERE a <> 1"))
+        {
+            file.EnableShrinking(maxBytes: 1);
+            Assert.InRange(file.GetFreeBytes(), 900_000, 1_100_000);
+            file.EnableShrinking(maxBytes: 100_000);
+            Assert.InRange(new FileInfo(path).Length, 1, 100_000);
+        }
+
+        directory.Delete(recursive: true);
+    }
+
+    internal static async Task RunFourMonthsAsync(DatabaseOptions? database, string traceStore)
+    {
+        await using var pair = await AgingPair.StartAsync(database);
+        var (buyer, seller) = (pair.Buyer, pair.Seller);
+        await buyer.CallAsync("memory.store", new { content = "Airships float." });
+        var (idle, task, active) = (await pair.CallAsync(80), await pair.RunTaskAsync(), await pair.BeginAsync());
+        await pair.InvokeAsync(active, -1, "once");
+        var run = new AgentRun("run", 1, buyer.Process.Services.GetRequiredService<IHyperspaceApi>(), pair.Time);
+        var runSession = await run.GetSessionIdAsync(default);
+        await Eventually.TrueAsync(async () => (await GetBalancesAsync(seller)).Contains("income -0.00082", StringComparison.Ordinal));
+        await Eventually.TrueAsync(() => CountRows(buyer, Journals.Default, "task-list") == 2);
+        await pair.PassAsync(TimeSpan.FromHours(1));
+
+        await pair.PassAsync(TimeSpan.FromDays(29));
+        Assert.Equal(80, (await GetTraceAsync(idle)).Count);
+        await pair.InvokeAsync(active, -2);
+        var bytes = await GetBytesAsync();
+
+        await pair.PassAsync(TimeSpan.FromDays(2));
+        await Assert.ThrowsAsync<CommandException>(() => GetTraceAsync(idle));
+        await Assert.ThrowsAsync<CommandException>(() => buyer.CallAsync("recursive.get", new { taskId = task }));
+        Assert.DoesNotContain(task, (await buyer.CallAsync("recursive.list")).ToJsonString(), StringComparison.Ordinal);
+        Assert.Equal(active, (string?)Assert.Single((await buyer.CallAsync("state.list")).AsArray())!["id"]);
+        Assert.True(await GetBytesAsync() < bytes - (database is null ? 800_000 : 50_000), "The space was not returned.");
+        Assert.NotEqual(runSession, await run.GetSessionIdAsync(default));
+
+        // The session that is in use has lost its old payload, but not its idempotency key.
+        await RestartAsync();
+        var trace = await GetTraceAsync(active);
+        Assert.Equal(SessionLimits.ExpiredPlaceholder, (string?)trace[0]!["output"]);
+        Assert.StartsWith("served", (string?)trace[1]!["output"], StringComparison.Ordinal);
+        await Record.ExceptionAsync(() => pair.InvokeAsync(active, -1, "once"));
+        Assert.Equal(83, pair.Tool.Served);
+
+        var before = (await GetBalancesAsync(buyer), await GetBalancesAsync(seller), (await seller.CallAsync("ledger.income")).ToJsonString());
+        await pair.PassAsync(TimeSpan.FromDays(60));
+        foreach (var peer in (AgingPeer[])[buyer, seller])
+        {
+            // The 82 old calls wrote at least one row each. The rows of the recent call remain.
+            Assert.InRange(CountRows(peer, Journals.Payments, "paye"), 2, 20);
+            await AuditAsync(peer);
+        }
+
+        Assert.Contains(LedgerCompaction.ExpiredSessions, (await buyer.CallAsync("ledger.balances")).ToJsonString(), StringComparison.Ordinal);
+
+        // The channels recover from their snapshots, and the ledgers from their checkpoints.
+        await RestartAsync();
+        Assert.Equal(before, (await GetBalancesAsync(buyer), await GetBalancesAsync(seller), (await seller.CallAsync("ledger.income")).ToJsonString()));
+        await pair.CallAsync(2);
+        await AuditAsync(buyer);
+        await AuditAsync(seller);
+        Assert.Contains("Airships", (await buyer.CallAsync("memory.list")).ToJsonString(), StringComparison.Ordinal);
+
+        async Task<JsonArray> GetTraceAsync(string sessionId) => (await buyer.CallAsync("state.get", new { sessionId }))["trace"]!.AsArray();
+
+        async Task<long> GetBytesAsync() =>
+            (long)(await buyer.CallAsync("node.disk"))["stores"]!.AsArray().Single(store => (string?)store!["name"] == traceStore)!["bytes"]!;
+
+        async Task RestartAsync()
+        {
+            await pair.StopPeersAsync();
+            SqliteFile.Delete(Path.Combine(seller.DataDirectory, LedgerFile.FileName));
+            await pair.StartPeersAsync();
+
+            // Time that is skipped before a process's first sweep counts as downtime.
+            await pair.PassAsync(TimeSpan.Zero);
+        }
+    }
+
+    private static async Task AuditAsync(AgingPeer peer)
+    {
+        var audit = await peer.CallAsync("ledger.audit");
+        Assert.True((bool)audit["ok"]!, audit.ToJsonString());
+    }
+
+    private static async Task<string> GetBalancesAsync(AgingPeer peer) =>
+        string.Join(
+            '\n',
+            from balance in (await peer.CallAsync("ledger.balances"))["balances"]!.AsArray()
+            where !((string)balance["account"]!).StartsWith("session:", StringComparison.Ordinal)
+            select $"{balance["account"]} {balance["balance"]}"
+        );
+
+    private static int CountRows(AgingPeer peer, string journal, string prefix)
+    {
+        using var reader = JournalAccess.OpenReader(peer.Options, journal);
+        return reader.Read(0, 10_000).Count(row => row.PersistenceId.StartsWith(prefix, StringComparison.Ordinal));
+    }
+}
+
+/// <summary>Tests retention with the journals in PostgreSQL.</summary>
+[Collection(PostgresCollection.Name)]
+public class PostgresRetentionTests(PostgresServer server)
+{
+    [ThoroughFact]
+    public async Task Old_records_are_deleted_and_the_accounts_stay_correct() =>
+        await RetentionTests.RunFourMonthsAsync(new DatabaseOptions(PostgresServer.Parse(await server.CreateAsync())), "postgres:journal");
+}
