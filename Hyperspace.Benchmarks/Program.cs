@@ -15,6 +15,7 @@ using Hyperspace.Benchmarks.Memory;
 using Hyperspace.Benchmarks.Payments;
 using Hyperspace.Benchmarks.Profiles;
 using Hyperspace.Benchmarks.Scale;
+using Hyperspace.Benchmarks.Soak;
 using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Tasks;
 using Hyperspace.Benchmarks.Telemetry;
@@ -133,6 +134,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     LearnCommand.Create(json),
     LessonsCommand.Create(json),
     churn,
+    SoakCommand.Create(json),
     ClusterCommand.Create(json, minutes),
     ScaleCommand.Create(json),
     functions,
