@@ -73,7 +73,7 @@ internal sealed class TaskPart : IDistancePart
         (task["task"], task["budget"]) = ("The parcel arrives on Monday.", 10 * ToolCatalog.Price);
         var result = await caller.CallAsync("recursive.run", task);
         LinkPeer.Require(result["status"]!.GetValue<string>() == "completed", $"The task failed: {result["error"]}");
-        return result["steps"]![0]!["attempts"]!.AsArray().Count;
+        return result["steps"]![0]!["attempts"]!.GetValue<int>();
     }
 
     /// <summary>Two peers that serve the same task type at the same price.</summary>

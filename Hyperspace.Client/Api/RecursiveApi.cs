@@ -247,25 +247,27 @@ public sealed record TaskAttempt(string? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Status">The status of the step.</param>
 /// <param name="Work">The task type or tool that the step requires, "plan" or "approval".</param>
 /// <param name="Worker">The ID of the tool that executes the step, or null until a worker is chosen.</param>
-/// <param name="Attempts">The attempts, oldest first. Empty if the step has not started or its output comes from a resumed task.</param>
+/// <param name="Attempts">The number of workers tried.</param>
 /// <param name="Cost">The cost of the step, including failed attempts.</param>
 /// <param name="Output">The output of the step.</param>
 /// <param name="Error">The error code and message, if the step failed.</param>
 /// <param name="Progress">The worker's latest progress message.</param>
 /// <param name="TaskId">The ID of the subtask that runs the step's nested plan, if any.</param>
 /// <param name="Blocks">The step's files and links as MCP content blocks, unless the task's blocks include them.</param>
+/// <param name="History">The attempts, oldest first. Of a busy worker's refusals, only the latest is listed. Empty for a step that was not run.</param>
 public sealed record TaskStepResult(
     string Id,
     [AllowedValues("waiting", "working", "input-required", "completed", "failed", "canceled")] string Status,
     string Work,
     string? Worker,
-    IReadOnlyList<TaskAttempt> Attempts,
+    int Attempts,
     decimal Cost,
     JsonElement? Output,
     string? Error,
     string? Progress,
     string? TaskId,
-    IReadOnlyList<JsonElement> Blocks
+    IReadOnlyList<JsonElement> Blocks,
+    IReadOnlyList<TaskAttempt> History
 );
 
 /// <summary>A summary of a task, as returned by recursive.list.</summary>

@@ -42,7 +42,7 @@ public partial class TaskExecutionDecisionTests
         Assert.Equal(ErrorCodes.Conflict, task.Do(t => t.Answer(null, "\"Oslo\"", task.Now)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
 
         view = task.Wait(1).Reply(Success).Execution.GetView()!;
-        Assert.Equal((WorkStatus.Completed, "\"3\""), (view.Status, view.Output));
+        Assert.Equal((WorkStatus.Completed, "\"3\"", 1), (view.Status, view.Output, view.Steps[0].Attempt));
         Assert.Equal(new StepAttempt(First.Worker, DateTimeOffset.UnixEpoch, task.Now, Amount.MicroUsdc(2), null), Assert.Single(view.Steps[0].Attempts));
     }
 
@@ -87,6 +87,7 @@ public partial class TaskExecutionDecisionTests
         var task = Driver.Funded().Route(Second).Reply(busy).Route(First).Reply(Error(ErrorCodes.ToolFailed)).Route(Second).Reply(busy).Route(Second);
         (ToolId?, bool, string?)[] expected = [(First.Worker, true, "TOOL_FAILED: Injected failure."), (Second.Worker, false, null)];
         Assert.Equal(expected, task.Execution.GetView()!.Steps[0].Attempts.Select(attempt => (attempt.Worker, attempt.EndedAt is not null, attempt.Error)));
+        Assert.Equal(4, task.Execution.GetView()!.Steps[0].Attempt);
     }
 
     [Theory]

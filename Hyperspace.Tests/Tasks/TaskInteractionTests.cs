@@ -49,7 +49,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
 
         var denied = await CallAsync("recursive.answer", new { taskId, input = "no" });
         Assert.StartsWith("OPERATION_DENIED: The approval was denied.", Text(denied["error"]), StringComparison.Ordinal);
-        Assert.Single(denied["steps"]![1]!["attempts"]!.AsArray());
+        Assert.Single(denied["steps"]![1]!["history"]!.AsArray());
         Assert.Equal(ErrorCodes.OperationDenied, await GetErrorCodeAsync("recursive.resume", new { taskId }));
         Assert.Equal(ErrorCodes.Conflict, await GetErrorCodeAsync("recursive.answer", new { taskId, input = "yes" }));
         Assert.Equal((0, 1), (sender.Tasks.Count, planner.Tasks.Count));
@@ -147,7 +147,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
             {
                 var failed = await RunAsync($$"""{"id":"a","taskType":"bytes","input":"{{size}}"}""");
                 Assert.StartsWith(ErrorCodes.TooLarge, Text(failed["error"]), StringComparison.Ordinal);
-                Assert.Equal((0m, 1), (Spent(failed), failed["steps"]![0]!["attempts"]!.AsArray().Count));
+                Assert.Equal((0m, 1), (Spent(failed), failed["steps"]![0]!["attempts"]!.GetValue<int>()));
             }
         }
         finally

@@ -100,7 +100,7 @@ internal static class TaskProjections
                 _ => step.Step.Work,
             },
             step.Worker,
-            step.History.Count,
+            step.Attempt - step.AnswerCalls,
             step.Cost,
             step.Output,
             step.Error?.ToErrorText(),

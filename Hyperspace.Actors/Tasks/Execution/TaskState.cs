@@ -68,6 +68,9 @@ internal sealed record StepState(
     /// <summary>The number of questions that the worker asked in the current attempt.</summary>
     public int QuestionCount { get; init; }
 
+    /// <summary>The number of calls that carried an answer, across all attempts.</summary>
+    public int AnswerCalls { get; init; }
+
     /// <summary>The latest questions of the subtask that is running, or null if it has not asked.</summary>
     public TaskEvents.SubtaskAsked? SubtaskQuestions { get; init; }
 
@@ -158,6 +161,7 @@ internal sealed record TaskState
                 {
                     Status = step.Step.Kind == StepKind.Approval ? WorkStatus.InputRequired : WorkStatus.Working,
                     History = step.Question is null ? BeginAttempt(step, started) : step.History,
+                    AnswerCalls = step.AnswerCalls + (step.Question is null ? 0 : 1),
                     Blocks = [],
                     Attempt = started.Attempt,
                     Worker = started.Worker,

@@ -104,13 +104,14 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                 FormatStatus(step.Status),
                 step.Work,
                 step.Worker?.Value,
-                ApiResults.MapAll(step.Attempts, a => new Dto.TaskAttempt(a.Worker?.Value, a.StartedAt, a.EndedAt, a.Cost.ToDecimal(), a.Error)),
+                step.Attempt,
                 step.Cost.ToDecimal(),
                 ParseJson(step.Output),
                 step.Error,
                 step.Progress,
                 step.Subtask?.Value,
-                step.Blocks.All(task.Blocks.Contains) ? [] : ParseBlocks(step.Blocks)
+                step.Blocks.All(task.Blocks.Contains) ? [] : ParseBlocks(step.Blocks),
+                ApiResults.MapAll(step.Attempts, a => new Dto.TaskAttempt(a.Worker?.Value, a.StartedAt, a.EndedAt, a.Cost.ToDecimal(), a.Error))
             )),
             task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? GetDefaultAudience(task.Request.Sharing.Folder)) : null,
             task.IsRecorded && task.Request.Sharing.IncludesResults,
