@@ -74,7 +74,7 @@ public sealed record RecursiveAnswer(
 
 /// <summary>
 /// Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. A repeated call returns the same new
-/// task. A task with a denied approval cannot be resumed.
+/// task, or resumes it if it has failed too. A task with a denied approval cannot be resumed.
 /// </summary>
 /// <param name="TaskId">The ID of the failed or canceled task.</param>
 /// <param name="SessionId">The ID of the session to charge. Defaults to the session of the earlier task.</param>

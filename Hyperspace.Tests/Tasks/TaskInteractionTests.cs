@@ -16,6 +16,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     [Fact]
     public async Task Question_in_a_nested_plan_survives_a_restart_and_is_answered_to_the_same_worker()
     {
+        var before = await GetExpenseAsync();
         await using var agent = await ServeAsync("book", task =>
             task["replyTo"] is { } asked
                 ? $"Booked {task["task"]} for {asked}."
@@ -34,6 +35,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
 
         var done = await CallAsync("recursive.answer", new { taskId, input = "Oslo" });
         Assert.Equal(("Booked Oslo for trip-7.", 2 * Price, 2), (Text(done["output"]), Spent(done), agent.Tasks.Count));
+        await AssertExpenseAsync(before + Spent(done));
     }
 
     [Fact]
@@ -58,7 +60,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     [Fact]
     public async Task Resumed_task_runs_and_pays_for_only_its_unfinished_steps()
     {
-        var isBroken = true;
+        var (isBroken, before) = (true, await GetExpenseAsync());
         await using var writer = await ServeAsync("write", task => $"{task["task"]}+");
         await using var printer = await ServeAsync("print", task => isBroken ? throw new InvalidDataException("No paper.") : $"{task["task"]} printed");
         var asking = await RunAsync(
@@ -89,7 +91,10 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
             )
         );
         var done = await CallAsync("recursive.resume", new { taskId, sessionId });
-        Assert.Equal(("x++ printed", Price, taskId), (Text(done["output"]), Spent(done), Text(done["resumedFrom"])));
+        Assert.Equal(("x++ printed", Price), (Text(done["output"]), Spent(done)));
+        var unfunded = await CallAsync("recursive.get", new { taskId = Text(done["resumedFrom"]) });
+        Assert.Equal((taskId, 0m), (Text(unfunded["resumedFrom"]), Spent(unfunded)));
+        await AssertExpenseAsync(before + (3 * Price));
         Assert.Equal(Text(done["taskId"]), Text((await CallAsync("recursive.resume", new { taskId }))["taskId"]));
         Assert.Equal((2, 2), (writer.Tasks.Count, printer.Tasks.Count));
     }
@@ -139,6 +144,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         {
             Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
             await peers.DiscoverAsync("bytes");
+            var before = await GetExpenseAsync();
             var done = await RunAsync("""{"id":"a","taskType":"bytes","input":"600000"}""");
             Assert.Equal((600_000, Price), (Text(done["output"]).Length, Spent(done)));
 
@@ -149,6 +155,8 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
                 Assert.StartsWith(ErrorCodes.TooLarge, Text(failed["error"]), StringComparison.Ordinal);
                 Assert.Equal((0m, 1), (Spent(failed), failed["steps"]![0]!["attempts"]!.GetValue<int>()));
             }
+
+            await AssertExpenseAsync(before + Price);
         }
         finally
         {
@@ -219,6 +227,11 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         CallAsync("recursive.run", JsonNode.Parse($$$"""{"task":"x","budget":1,"timeoutMs":120000,"plan":{"steps":[{{{steps}}}]}}""")!);
 
     private async Task<JsonNode> CallAsync(string method, object parameters) => (await peers.Caller.CallAsync(method, parameters))!;
+
+    private async Task<decimal> GetExpenseAsync() =>
+        (await CallAsync("ledger.balances", new { prefix = "session:" }))["balances"]!.AsArray().Sum(account => account!["balance"]!.GetValue<decimal>());
+
+    private Task AssertExpenseAsync(decimal expected) => Eventually.TrueAsync(async () => await GetExpenseAsync() == expected);
 
     private async Task<string?> GetErrorCodeAsync(string method, object parameters) =>
         (await Assert.ThrowsAsync<CommandException>(() => CallAsync(method, parameters))).Code;

@@ -165,64 +165,67 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         return request.Wait ? await WaitAsync(answered, client, cancellationToken) : ToApi(answered);
     }
 
-    // The new task's ID is derived from the earlier one, so that two callers or a retry never pay for the remaining steps twice.
     private async Task<Dto.TaskResult> ResumeAsync(Dto.RecursiveResume request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var earlier = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: cancellationToken);
+        var task = await FindLatestAsync(new TaskId(request.TaskId), cancellationToken);
+        if (task.Id.Value == request.TaskId || task.Status is WorkStatus.Failed or WorkStatus.Canceled)
+        {
+            task = await StartSuccessorAsync(task, request, cancellationToken);
+        }
+
+        return request.Wait ? await WaitAsync(task, client, cancellationToken) : ToApi(task);
+    }
+
+    private async Task<TaskView> StartSuccessorAsync(TaskView earlier, Dto.RecursiveResume request, CancellationToken cancellationToken)
+    {
         if (ValidateResume(earlier) is { } refusal)
         {
             throw JsonRpcException.FromRefusal(refusal);
         }
 
-        var (id, resumed) = await FindSuccessorAsync(earlier.Id, cancellationToken);
-        if (resumed is null)
+        var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
+        var budget = request.Budget?.ToAmount(earlier.Budget.Currency) ?? earlier.Budget - earlier.Spent;
+        if (request.Budget is null && sessionId is { } payer && (await actors.GetSessionAsync(payer.Value, cancellationToken)).Budget.Remaining is var left)
         {
-            var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
-            var budget = request.Budget?.ToAmount(earlier.Budget.Currency) ?? earlier.Budget - earlier.Spent;
-            if (request.Budget is null && sessionId is { } payer && (await actors.GetSessionAsync(payer.Value, cancellationToken)).Budget.Remaining is var left)
-            {
-                budget = left.Currency == budget.Currency && left < budget ? left : budget;
-            }
-
-            var taskRequest = earlier.Request with
-            {
-                SessionId = sessionId,
-                Budget = budget,
-                Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : earlier.Request.Timeout,
-                Context = null,
-                Traceparent = TraceContext.Current,
-                ResumedFrom = earlier.Id,
-
-                // The run would lack the reused steps, and their outputs may come from private files.
-                IsShared = false,
-            };
-            var run = new TaskCommands.Run(id, taskRequest) { EarlierSteps = earlier.Steps };
-            resumed = await actors.AskAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken);
+            budget = left.Currency == budget.Currency && left < budget ? left : budget;
         }
 
-        return request.Wait ? await WaitAsync(resumed, client, cancellationToken) : ToApi(resumed);
+        var taskRequest = earlier.Request with
+        {
+            SessionId = sessionId,
+            Budget = budget,
+            Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : earlier.Request.Timeout,
+            Context = null,
+            Traceparent = TraceContext.Current,
+            ResumedFrom = earlier.Id,
+
+            // The run would lack the reused steps, and their outputs may come from private files.
+            IsShared = false,
+        };
+        var run = new TaskCommands.Run(GetSuccessorId(earlier.Id), taskRequest) { EarlierSteps = earlier.Steps };
+        return await actors.AskAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken);
     }
 
-    // Skips successors that failed before any step started, for example because their budget could not be reserved.
-    private async Task<(TaskId Id, TaskView? Task)> FindSuccessorAsync(TaskId id, CancellationToken cancellationToken)
+    // Follows the chain of resumed tasks to its end.
+    private async Task<TaskView> FindLatestAsync(TaskId id, CancellationToken cancellationToken)
     {
+        var latest = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
         while (true)
         {
-            id = new TaskId(DeriveTaskId($"resume\n{id}"));
             try
             {
-                var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
-                if (task.Status != WorkStatus.Failed || task.Steps.Any(step => step.Attempts.Count > 0))
-                {
-                    return (id, task);
-                }
+                var get = new TaskCommands.Get(GetSuccessorId(latest.Id));
+                latest = await actors.AskAsync<ActorKeys.Tasks, TaskView>(get, cancellationToken: cancellationToken);
             }
             catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
             {
-                return (id, null);
+                return latest;
             }
         }
     }
+
+    // The ID is derived, so that two callers or a retry never pay for the remaining steps twice.
+    private static TaskId GetSuccessorId(TaskId task) => new(DeriveTaskId($"resume\n{task}"));
 
     private static Refusal? ValidateResume(TaskView task) =>
         task.Steps.FirstOrDefault(step => step.IsDenied) is { } denied
