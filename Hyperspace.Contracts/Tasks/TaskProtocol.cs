@@ -124,7 +124,11 @@ public static class TaskCommands
     /// <param name="TaskId">The task ID.</param>
     /// <param name="StepId">The step that asked, or null if the task has only one open question.</param>
     /// <param name="Input">The answer as JSON text. An approval is answered with true, false, "yes" or "no".</param>
-    public sealed record Answer(TaskId TaskId, string? StepId, string Input) : ITaskMessage;
+    public sealed record Answer(TaskId TaskId, string? StepId, string Input) : ITaskMessage
+    {
+        /// <summary>Whether the answer may decide an approval. Interfaces for agents leave it false, because a model may have written the answer.</summary>
+        public bool CanApprove { get; init; }
+    }
 
     /// <summary>Asks a task how much it actually spent of the budget that a session reserved for it. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;

@@ -99,7 +99,7 @@ public partial class TaskExecutionDecisionTests
     {
         var task = Start(ApprovalPlan, "ok");
         Assert.Equal(new TaskQuestion("ok", "Send?", "1", IsApproval: true), Assert.Single(task.State.Questions));
-        task.Do(t => t.Answer("ok", answer, task.Now));
+        task.Do(t => t.Answer("ok", answer, task.Now, canApprove: true));
         Assert.Equal(isApproved, task.Effects.OfType<TaskEffects.Route>().Any(route => route.Step.Step.Id == "send"));
         Assert.Equal(isApproved ? null : ErrorCodes.OperationDenied, task.State.Ended?.Error?.Code);
     }
@@ -112,8 +112,22 @@ public partial class TaskExecutionDecisionTests
     public void Unclear_answer_is_refused_and_the_approval_stays_open(string stepId, string answer)
     {
         var task = Start(ApprovalPlan, "ok");
-        Assert.Equal(ErrorCodes.InvalidParams, task.Do(t => t.Answer(stepId, answer, task.Now)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
+        Assert.Equal(
+            ErrorCodes.InvalidParams,
+            task.Do(t => t.Answer(stepId, answer, task.Now, canApprove: true)).Single<TaskEffects.ReplyToSender>().Refusal?.Code
+        );
         Assert.Single(task.State.Questions);
+    }
+
+    [Fact]
+    public void Answer_from_an_agent_does_not_decide_an_approval()
+    {
+        var nested = Start(NestedPlan, "outer").Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "Send?"), DateTimeOffset.UnixEpoch));
+        foreach (var task in new[] { Start(ApprovalPlan, "ok"), nested })
+        {
+            Assert.Equal(ErrorCodes.OperationDenied, task.Do(t => t.Answer(null, "true", task.Now)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
+            Assert.Single(task.State.Questions);
+        }
     }
 
     [Fact]
@@ -129,7 +143,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Denial_survives_in_a_task_that_resumes_it()
     {
-        var denied = Start(ApprovalPlan, "ok").Do(t => t.Answer(null, "false", DateTimeOffset.UnixEpoch)).Execution.GetView()!;
+        var denied = Start(ApprovalPlan, "ok").Do(t => t.Answer(null, "false", DateTimeOffset.UnixEpoch, canApprove: true)).Execution.GetView()!;
         var task = new Driver().Do(t => t.Run(denied.Request, denied.Steps)).Do(t => t.Begin(denied.Request, DateTimeOffset.UnixEpoch));
         Assert.Empty(task.Effects.OfType<TaskEffects.Route>());
         Assert.Equal(ErrorCodes.OperationDenied, task.State.Ended?.Error?.Code);
@@ -140,7 +154,7 @@ public partial class TaskExecutionDecisionTests
     {
         var task = Start(NestedPlan, "outer");
         task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "First?"), task.Now));
-        var forward = task.Do(t => t.Answer("outer.ok", "true", task.Now)).Single<TaskEffects.ForwardAnswer>();
+        var forward = task.Do(t => t.Answer("outer.ok", "true", task.Now, canApprove: true)).Single<TaskEffects.ForwardAnswer>();
         Assert.Equal("ok", forward.Answer.StepId);
         task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(3, "Second?"), task.Now)).Single<TaskEffects.RunSubtask>();
         task.Do(t => t.OnSubtaskAnswered(forward, Asking(2, "") with { Questions = [] })).Single<TaskEffects.ReplyToSender>();

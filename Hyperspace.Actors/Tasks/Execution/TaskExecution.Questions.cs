@@ -14,7 +14,8 @@ internal sealed partial record TaskExecution
     /// <param name="stepId">The step that asked, or null if only one question is open.</param>
     /// <param name="input">The answer as JSON text.</param>
     /// <param name="now">The current time.</param>
-    public TaskExecution Answer(string? stepId, string input, DateTimeOffset now)
+    /// <param name="canApprove">Whether the answer may decide an approval.</param>
+    public TaskExecution Answer(string? stepId, string input, DateTimeOffset now, bool canApprove = false)
     {
         if (State is null)
         {
@@ -24,6 +25,12 @@ internal sealed partial record TaskExecution
         if (IsOverdue || State.Questions.FindAll(open => stepId is null || open.StepId == stepId) is not [var question])
         {
             return Emit(new TaskEffects.ReplyToSender(CreateNoQuestionRefusal()));
+        }
+
+        if (question.IsApproval && !canApprove)
+        {
+            var message = $"Only a person can decide this approval. Ask the user to run: hyperspace task answer {Id} yes|no --step {question.StepId}";
+            return Emit(new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.OperationDenied, message)));
         }
 
         if (ValidateAnswer(question, input) is { } invalid)
@@ -36,7 +43,8 @@ internal sealed partial record TaskExecution
         var step = State.GetStep(path[0]);
         if (path is [_, var inner])
         {
-            return Emit(new TaskEffects.ForwardAnswer(step, new(TaskValidation.GetSubtaskId(Id, step.Step.Id, step.Attempt), inner, input)));
+            var subtask = TaskValidation.GetSubtaskId(Id, step.Step.Id, step.Attempt);
+            return Emit(new TaskEffects.ForwardAnswer(step, new(subtask, inner, input) { CanApprove = canApprove }));
         }
 
         if (step.Question is { } asked)

@@ -160,7 +160,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private async Task<Dto.TaskResult> AnswerAsync(Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, request.Input.GetRawText());
+        var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, request.Input.GetRawText()) { CanApprove = true };
         var answered = await actors.AskAsync<ActorKeys.Tasks, TaskView>(answer, BeginTimeout, cancellationToken);
         return request.Wait ? await WaitAsync(answered, client, cancellationToken) : ToApi(answered);
     }
