@@ -50,8 +50,7 @@ internal sealed record RunInterrupt(string Id, TaskQuestion Question)
 
     private static string CreateId(TaskView run, TaskQuestion question)
     {
-        var step = run.Steps.FirstOrDefault(s => s.Id == question.StepId);
-        var identity = $"{run.Id}\n{question.StepId}\n{step?.Attempts.Count}\n{question.Text}";
+        var identity = $"{run.Id}\n{question.StepId}\n{run.QuestionsVersion}\n{question.Text}";
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(identity)))[..IdLength];
     }
 }
