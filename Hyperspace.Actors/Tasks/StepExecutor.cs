@@ -175,7 +175,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
     public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker)
     {
-        var (remaining, limit) = (GetRemainingTime(state), GetCostLimit(state, step));
+        var (remaining, limit) = (GetTimeToDeadline(state), GetCostLimit(state, step));
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
         using var progressSubscription = workers.SubscribeToProgress(state.Begun.Id, worker);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), timeout)
@@ -209,7 +209,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
 
         var subtaskId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
-        var remaining = GetRemainingTime(state);
+        var remaining = ToTimeout(state.GetRemainingTime(services.Time.GetUtcNow()));
         var timeout = step.Step.Timeout is { } limit && limit < remaining ? limit : remaining;
         var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), timeout)
         {
@@ -224,7 +224,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var wait = new TaskMessages.WaitForQuestions(subtaskId, step.SubtaskQuestions?.Version ?? 0);
         return await services.AskAsync<ActorKeys.Tasks, TaskView>(run, GracePeriod).ConfigureAwait(false) is { IsRefused: true } refused
             ? refused
-            : await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, remaining + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
+            : await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, GetTimeToDeadline(state) + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
     }
 
     /// <summary>Sends an answer to the subtask that asked.</summary>
@@ -280,11 +280,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private static (string? Plan, Refusal? Refusal) ResolvePlan(TaskState state, StepState step) =>
         PlanReader.IsReference(StrictJson.ParseNode(step.Step.Work)) ? StepInput.Resolve(step.Step.Work, state.GetStepOutput) : (step.Step.Work, null);
 
-    private TimeSpan GetRemainingTime(TaskState state)
-    {
-        var remaining = state.Begun.At + state.Begun.Request.Timeout - services.Time.GetUtcNow();
-        return remaining > TimeSpan.FromMilliseconds(1) ? remaining : TimeSpan.FromMilliseconds(1);
-    }
+    private TimeSpan GetTimeToDeadline(TaskState state) => ToTimeout(state.Deadline - services.Time.GetUtcNow());
+
+    private static TimeSpan ToTimeout(TimeSpan remaining) => remaining > TimeSpan.FromMilliseconds(1) ? remaining : TimeSpan.FromMilliseconds(1);
 
     /// <summary>
     /// Returns the maximum amount that a step may spend. A step without its own budget can normally use the task's whole remaining budget, because the session

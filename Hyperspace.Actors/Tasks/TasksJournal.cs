@@ -44,7 +44,8 @@ internal static class TasksJournal
             .Map<TaskEvents.SubtaskAsked, SubtaskAskedV1>("task-subtask-asked:1", ToMessage, m => new TaskEvents.SubtaskAsked(
                 m.StepId,
                 m.Version,
-                [.. m.Questions.Select(q => new TaskQuestion(q.StepId, q.Text, q.HasData ? q.Data : null, q.IsApproval))]
+                [.. m.Questions.Select(q => new TaskQuestion(q.StepId, q.Text, q.HasData ? q.Data : null, q.IsApproval))],
+                FromTicks(m.AtTicks)
             ))
             .Map<TaskEvents.Ended, TaskEndedV1>("task-ended:1", ToMessage, m => new TaskEvents.Ended(
                 (WorkStatus)m.Status,
@@ -169,6 +170,7 @@ internal static class TasksJournal
             StepId = record.StepId,
             Version = record.Version,
             Questions = { record.Questions.Select(ToMessage) },
+            AtTicks = record.At.UtcTicks,
         };
 
     private static SubtaskAskedV1.Types.Question ToMessage(TaskQuestion question)

@@ -16,7 +16,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Plan">The plan that divides the task into steps.</param>
 /// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>
 /// <param name="Budget">The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends.</param>
-/// <param name="TimeoutMs">The timeout for the whole task, in milliseconds.</param>
+/// <param name="TimeoutMs">The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total.</param>
 /// <param name="Wait">Whether to wait for the task to end or ask. If false, the call returns immediately, and you can poll recursive.get.</param>
 /// <param name="Share">Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>

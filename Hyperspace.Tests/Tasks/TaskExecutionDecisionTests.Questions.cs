@@ -69,6 +69,44 @@ public partial class TaskExecutionDecisionTests
     }
 
     [Fact]
+    public void Open_question_pauses_the_timeouts_of_the_step_and_the_task()
+    {
+        var task = Driver.Begun(Request with { Plan = """{"steps":[{"id":"task","taskType":"sum","timeoutMs":4000}]}""" });
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Wait(3).Reply(WhichCity);
+        var left = Request.Timeout - TimeSpan.FromSeconds(3);
+        Assert.Equal(left + TaskLimits.MaxTimeoutPause, task.Single<TaskEffects.ScheduleDeadline>().Delay);
+        Assert.Empty(task.Wait(1).Do(t => t.OnStepDue(Step, 1)).Effects);
+        Assert.Empty(task.Do(t => t.OnWorkerLost(Step, 1)).Effects);
+
+        task.Wait(7200).Restart();
+        Assert.Equal(left + TaskLimits.MaxTimeoutPause - TimeSpan.FromSeconds(7201), task.Single<TaskEffects.ScheduleDeadline>().Delay);
+        task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Do(t => t.Answer(null, "1", task.Now));
+        Assert.Equal(left, task.Single<TaskEffects.ScheduleDeadline>().Delay);
+        Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 2, TimeSpan.FromSeconds(4)), task.Single<TaskEffects.ScheduleStepTimeout>());
+
+        // Only the call that carries the answer is ended and refunded.
+        Assert.Equal(2, task.Do(t => t.OnStepDue(Step, 2)).Single<TaskEffects.EndCall>().Step.Attempt);
+        Assert.Equal(WhichCity.Cost, task.Do(t => t.OnCallEnded(Step, 2, Stopped, task.Now)).State.Cost);
+    }
+
+    [Fact]
+    public void Question_that_arrives_as_the_step_times_out_is_kept_and_not_refunded()
+    {
+        var task = Driver.Funded().Route(First).Do(t => t.OnAlternativeSearched(Step, 1, isFound: true, DateTimeOffset.UnixEpoch));
+        Assert.Empty(task.Do(t => t.OnCallEnded(Step, 1, WhichCity, task.Now)).Effects.OfType<TaskEffects.Abandon>());
+        Assert.Equal(WorkStatus.InputRequired, task.Execution.GetView()!.Status);
+    }
+
+    [Fact]
+    public void Questions_of_a_nested_plan_pause_the_timeout_up_to_the_limit()
+    {
+        var task = Start(NestedPlan, "outer");
+        task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "Send?"), task.Now)).Wait((int)TaskLimits.MaxTimeoutPause.TotalSeconds + 60);
+        task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(2, "") with { Questions = [] }, task.Now));
+        Assert.Equal(Request.Timeout - TimeSpan.FromSeconds(60), task.Restart().Single<TaskEffects.ScheduleDeadline>().Delay);
+    }
+
+    [Fact]
     public void Worker_that_never_stops_asking_fails_the_task()
     {
         var task = Driver.Funded().Route(First);
@@ -157,7 +195,7 @@ public partial class TaskExecutionDecisionTests
         var forward = task.Do(t => t.Answer("outer.ok", "true", task.Now, canApprove: true)).Single<TaskEffects.ForwardAnswer>();
         Assert.Equal("ok", forward.Answer.StepId);
         task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(3, "Second?"), task.Now)).Single<TaskEffects.RunSubtask>();
-        task.Do(t => t.OnSubtaskAnswered(forward, Asking(2, "") with { Questions = [] })).Single<TaskEffects.ReplyToSender>();
+        task.Do(t => t.OnSubtaskAnswered(forward, Asking(2, "") with { Questions = [] }, task.Now)).Single<TaskEffects.ReplyToSender>();
         Assert.Equal("Second?", Assert.Single(task.Restart().State.Questions).Text);
     }
 

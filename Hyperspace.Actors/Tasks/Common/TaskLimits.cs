@@ -56,6 +56,9 @@ internal static class TaskLimits
     /// <summary>The maximum timeout of a heartbeat.</summary>
     public static readonly TimeSpan MaxHeartbeatTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>The maximum total time for which a task's open questions pause its timeout. The task's budget stays reserved during this time.</summary>
+    public static readonly TimeSpan MaxTimeoutPause = TimeSpan.FromHours(24);
+
     /// <summary>How long a task waits after its deadline for the late results or the refunds of its running steps.</summary>
     public static readonly TimeSpan DeadlineGracePeriod = TimeSpan.FromSeconds(15);
 

@@ -32,7 +32,7 @@ internal static class TaskEvents
     }
 
     /// <summary>The open questions of the subtask that runs a step's nested plan changed.</summary>
-    public sealed record SubtaskAsked(string StepId, int Version, IReadOnlyList<TaskQuestion> Questions) : ITaskEvent;
+    public sealed record SubtaskAsked(string StepId, int Version, IReadOnlyList<TaskQuestion> Questions, DateTimeOffset At) : ITaskEvent;
 
     /// <summary>The task ended. Some steps may still be running, so the final cost is determined later.</summary>
     public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : ITaskEvent;

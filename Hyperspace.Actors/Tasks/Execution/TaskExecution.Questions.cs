@@ -61,22 +61,22 @@ internal sealed partial record TaskExecution
     }
 
     /// <summary>Handles a subtask's reply to a forwarded answer. The caller's reply follows once this task no longer lists the question.</summary>
-    public TaskExecution OnSubtaskAnswered(TaskEffects.ForwardAnswer forward, Reply<TaskView> reply) =>
+    public TaskExecution OnSubtaskAnswered(TaskEffects.ForwardAnswer forward, Reply<TaskView> reply, DateTimeOffset now) =>
         reply.Value is { } subtask
         && State is { Ended: null }
         && State.GetStep(forward.Step.Step.Id) is { Status: WorkStatus.Working } step
         && step.Attempt == forward.Step.Attempt
-        && GetNewerQuestions(step, subtask) is { } asked
+        && GetNewerQuestions(step, subtask, now) is { } asked
             ? Persist(asked)
             : Emit(new TaskEffects.ReplyToSender(reply.Refusal));
 
-    private TaskExecution OnSubtaskAsked(StepState step, TaskView subtask) =>
-        GetNewerQuestions(step, subtask) is { } asked
+    private TaskExecution OnSubtaskAsked(StepState step, TaskView subtask, DateTimeOffset now) =>
+        GetNewerQuestions(step, subtask, now) is { } asked
             ? Emit(new TaskEffects.RunSubtask(step with { SubtaskQuestions = asked })).Persist(asked)
             : Emit(new TaskEffects.RunSubtask(step));
 
-    private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask) =>
-        subtask.QuestionsVersion > (step.SubtaskQuestions?.Version ?? 0) ? new(step.Step.Id, subtask.QuestionsVersion, subtask.Questions) : null;
+    private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask, DateTimeOffset now) =>
+        subtask.QuestionsVersion > (step.SubtaskQuestions?.Version ?? 0) ? new(step.Step.Id, subtask.QuestionsVersion, subtask.Questions, now) : null;
 
     private Refusal CreateNoQuestionRefusal() =>
         State!.Ended is not null || IsOverdue

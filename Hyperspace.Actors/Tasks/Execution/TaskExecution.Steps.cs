@@ -78,7 +78,7 @@ internal sealed partial record TaskExecution
     /// <summary>Handles the reply from a subtask that was started to run a step. A subtask replies when it ends or its questions change.</summary>
     public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is not { } step ? this
-        : reply.Value is { EndedAt: null } live ? OnSubtaskAsked(step, live)
+        : reply.Value is { EndedAt: null } live ? OnSubtaskAsked(step, live, now)
         : OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now);
 
     /// <summary>Handles the timeout of a worker's heartbeats by searching for a replacement. The call to the worker stays in flight.</summary>

@@ -17,6 +17,9 @@ internal sealed partial record TaskExecution
     /// <summary>Whether the task's deadline has passed. No attempt starts any more, and the running ones are being ended.</summary>
     private bool IsOverdue { get; init; }
 
+    /// <summary>The deadline for which the timer is set, or null before the task has begun.</summary>
+    private DateTimeOffset? ScheduledDeadline { get; init; }
+
     /// <summary>Ends the calls of the running steps. Fails the task if no step is running, or if it is called again after the grace period.</summary>
     public TaskExecution OnDeadlinePassed(DateTimeOffset now)
     {
@@ -70,15 +73,17 @@ internal sealed partial record TaskExecution
     private TaskEvents.Ended CreateTimeout(DateTimeOffset now)
     {
         var timeout = State!.Begun.Request.Timeout.TotalMilliseconds;
-        var unanswered = State.Questions is [var question, ..] ? $", because the question of step '{question.StepId}' was not answered" : "";
-        var message = $"The task did not complete within {timeout:0} ms{unanswered}. Its output contains the results of the completed steps.";
+        var cause = State.Questions is [var question, ..]
+            ? $"The task timed out while step '{question.StepId}' was waiting for an answer."
+            : $"The task did not complete within {timeout:0} ms.";
+        var message = $"{cause} Its output contains the results of the completed steps.";
         return new TaskEvents.Ended(WorkStatus.Failed, new Refusal(ErrorCodes.Timeout, message), now);
     }
 
     // By default, an attempt gets half of the task's remaining time, so that the next worker has as much time as this one.
     private TaskExecution StartTimeout(StepState step, DateTimeOffset now)
     {
-        var half = (State!.Begun.At + State.Begun.Request.Timeout - now) / 2;
+        var half = State!.GetRemainingTime(now) / 2;
         var isReplaceable = !step.IsPinned && step.Failures + 1 < step.Step.Tries && half >= MinDefaultStepTimeout;
         return IsOverdue ? EndCall(step)
             : step.Worker is not null && (step.Step.Timeout ?? (isReplaceable ? half : null)) is { } delay

@@ -174,7 +174,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         (
             write.Events[^1] switch
             {
-                _ when write.Events[0] is TaskEvents.Begun => ScheduleDeadline(now),
+                _ when write.Events[0] is TaskEvents.Begun => this,
                 TaskEvents.SubtaskAsked => this,
                 TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
                         new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
@@ -187,7 +187,9 @@ internal sealed partial record TaskExecution(TaskId Id)
                 TaskEvents.Settled => CloseListEntry().RecordTrajectory().UpdateCost(),
                 var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
             }
-        ).Continue(now);
+        )
+            .ScheduleDeadline(now)
+            .Continue(now);
 
     /// <summary>
     /// Advances the task. If the task has ended, charges its final cost. Otherwise reserves the task's budget if necessary, and starts the steps that are
@@ -241,11 +243,14 @@ internal sealed partial record TaskExecution(TaskId Id)
             .Steps.SelectMany(step => step.Replaced.Select(replaced => new TaskEffects.Abandon(step.Step.Id, replaced.Attempt, replaced.Worker)))
             .Aggregate(this, (task, abandon) => task.Emit(abandon));
 
-    private TaskExecution ScheduleDeadline(DateTimeOffset now)
-    {
-        var remaining = State!.Begun.At + State.Begun.Request.Timeout - now;
-        return Emit(new TaskEffects.ScheduleDeadline(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero));
-    }
+    // Questions and their answers move the deadline.
+    private TaskExecution ScheduleDeadline(DateTimeOffset now) =>
+        State is { Ended: null, Deadline: var deadline } && !IsOverdue && deadline != ScheduledDeadline
+            ? Emit(new TaskEffects.ScheduleDeadline(deadline > now ? deadline - now : TimeSpan.Zero)) with
+            {
+                ScheduledDeadline = deadline,
+            }
+            : this;
 
     private TaskExecution End(TaskEvents.Ended ended) =>
         State is { Ended: null } ? Emit(new TaskEffects.Persist([ended]) { StepsToCancel = [.. State.GetRunningSteps()] }) : this;

@@ -116,6 +116,15 @@ internal sealed record TaskState
     /// <inheritdoc cref="TaskView.QuestionsVersion"/>
     public int QuestionsVersion { get; private init; }
 
+    /// <summary>The time at which the task times out, unless a question is asked or answered first. An open question pauses the timeout.</summary>
+    public DateTimeOffset Deadline => GetDeadline(PausedAt is null ? Paused : TaskLimits.MaxTimeoutPause);
+
+    /// <summary>The time at which the open questions last changed, or null if no question is open.</summary>
+    private DateTimeOffset? PausedAt { get; init; }
+
+    /// <summary>The total duration of the earlier pauses.</summary>
+    private TimeSpan Paused { get; init; }
+
     private bool HasFailedStep => Steps.Exists(step => step.Status == WorkStatus.Failed);
 
     /// <summary>Returns the plan for a request, or a refusal if the plan is invalid.</summary>
@@ -144,8 +153,29 @@ internal sealed record TaskState
     {
         var next = ApplyToSteps(state, evt);
         ImmutableList<TaskQuestion> questions = next.Ended is not null || next.HasFailedStep ? [] : [.. next.Steps.SelectMany(step => step.GetQuestions())];
-        return questions.SequenceEqual(next.Questions) ? next : next with { Questions = questions, QuestionsVersion = next.QuestionsVersion + 1 };
+        if (questions.SequenceEqual(next.Questions))
+        {
+            return next;
+        }
+
+        var at = evt switch
+        {
+            TaskEvents.StepStarted started => started.At,
+            TaskEvents.StepEnded ended => ended.At,
+            TaskEvents.SubtaskAsked asked => asked.At,
+            _ => next.Ended!.At,
+        };
+        return next with
+        {
+            Questions = questions,
+            QuestionsVersion = next.QuestionsVersion + 1,
+            Paused = next.GetPaused(at),
+            PausedAt = questions.IsEmpty ? null : at,
+        };
     }
+
+    /// <summary>Returns the part of the task's timeout that is left for work. The result is negative after the deadline.</summary>
+    public TimeSpan GetRemainingTime(DateTimeOffset now) => GetDeadline(GetPaused(now)) - now;
 
     /// <summary>Returns the size of an outcome as counted against <see cref="TaskLimits.MaxTotalOutputBytes"/>.</summary>
     public static int GetOutputBytes(TaskEvents.StepEnded ended) =>
@@ -296,6 +326,11 @@ internal sealed record TaskState
             Outcomes = hasTried ? step.Outcomes.Add((step.Worker!.Value, ended.End == StepOutcome.Done)) : step.Outcomes,
         };
     }
+
+    private TimeSpan GetPaused(DateTimeOffset now) => PausedAt is { } since && since < now ? Paused + (now - since) : Paused;
+
+    private DateTimeOffset GetDeadline(TimeSpan paused) =>
+        Begun.At + Begun.Request.Timeout + (paused < TaskLimits.MaxTimeoutPause ? paused : TaskLimits.MaxTimeoutPause);
 
     private Refusal? GetTaskError(StepState failed) =>
         Begun.Request.Plan is not null && failed.Error is { } error ? error with { Message = $"{error.Message} (step '{failed.Step.Id}')" } : failed.Error;
