@@ -15,7 +15,9 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
 
     private readonly SemaphoreSlim _refreshLock = new(1, 1);
     private volatile TokenContainer _tokens = tokens;
-    private (string Request, string Response)? _lastRotation;
+
+    // The last refresh token that was rotated or rejected, and the response to it.
+    private (string Token, HttpStatusCode Status, string Body)? _spent;
 
     /// <summary>The current tokens.</summary>
     public TokenContainer Tokens => _tokens;
@@ -44,7 +46,7 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
         return ValueTask.CompletedTask;
     }
 
-    // Authorization servers revoke the whole login if a rotated refresh token is sent twice, and the SDK serializes refreshes only within one connection.
+    // Authorization servers revoke the whole login if a spent refresh token is sent again, and the SDK serializes refreshes only within one connection.
     private async Task<HttpResponseMessage> RefreshAsync(HttpRequestMessage request, Func<CancellationToken, Task<HttpResponseMessage>> send)
     {
         // The caller cannot cancel the request, because the response holds the only copy of the new refresh token.
@@ -53,9 +55,9 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
         await _refreshLock.WaitAsync(timeout.Token).ConfigureAwait(false);
         try
         {
-            if (_lastRotation is var (rotated, earlier) && rotated == sent)
+            if (_spent is var (spent, status, earlier) && spent == sent)
             {
-                return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(earlier) };
+                return new HttpResponseMessage(status) { Content = new StringContent(earlier) };
             }
 
             using var response = await send(timeout.Token).ConfigureAwait(false);
@@ -66,9 +68,12 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
             }
 
             var body = await response.Content.ReadAsStringAsync(timeout.Token).ConfigureAwait(false);
-            if (response.IsSuccessStatusCode && (StrictJson.ParseNode(body) as JsonObject)?["refresh_token"]?.ToString() is { } next && next != sent)
+            var isSpent = response.IsSuccessStatusCode
+                ? (StrictJson.ParseNode(body) as JsonObject)?["refresh_token"]?.ToString() is { } next && next != sent
+                : body.Contains("\"invalid_grant\"", StringComparison.Ordinal);
+            if (isSpent)
             {
-                _lastRotation = (sent!, body);
+                _spent = (sent!, response.StatusCode, body);
             }
 
             return new HttpResponseMessage(response.StatusCode) { Content = new StringContent(body) };
