@@ -169,7 +169,11 @@ public static class ToolCommands
     /// </summary>
     /// <param name="Url">The server's URL.</param>
     /// <param name="Login">The tokens and the client registration, as a JSON object. They are secrets.</param>
-    public sealed record StoreMcpLogin(string Url, string Login);
+    public sealed record StoreMcpLogin(string Url, string Login)
+    {
+        /// <summary>Returns only the command's name, because Akka logs a message that it cannot deliver.</summary>
+        public override string ToString() => nameof(StoreMcpLogin);
+    }
 
     /// <summary>
     /// Registers and persists an A2A agent as a tool of this peer. The agent card is published to other peers unmodified. Replies with

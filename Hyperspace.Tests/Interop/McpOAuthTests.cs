@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Tools.Mcp.OAuth;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Commands;
@@ -127,6 +128,10 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         var response = await TryCallAsync(fixture.Seller, "bridge.storeMCPLogin", new { url, login = System.Text.Json.JsonElement.Parse(login) });
         Assert.Equal("INVALID_PARAMS", $"{response["error"]!["data"]!["code"]}");
     }
+
+    [Fact]
+    public void Logged_command_contains_no_token() =>
+        Assert.DoesNotContain("s3cret", $"{new ToolCommands.StoreMcpLogin("https://a/?key=s3cret", "s3cret")}", StringComparison.Ordinal);
 
     [SkippableTheory]
     [InlineData("moved/307", true)]
