@@ -43,7 +43,7 @@ internal abstract class AgentTool : McpServerTool
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
         await ExecuteAsync(request, CallAsync, cancellationToken, tracksCancellation: ProtocolTool.Annotations?.ReadOnlyHint != true);
 
-    /// <summary>Whether a canceled call stops, because its repeat can resume it. Otherwise the call runs to its end, so that a repeat gets its result.</summary>
+    /// <summary>Whether a canceled call stops, because its repeat can resume it. Otherwise the call finishes, so that a repeat gets its result.</summary>
     protected virtual bool IsResumable => false;
 
     /// <summary>Executes a tool call within the agent's run. Exceptions are converted to error results.</summary>
