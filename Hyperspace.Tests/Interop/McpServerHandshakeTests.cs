@@ -71,6 +71,15 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
     }
 
     [SkippableFact]
+    public async Task Compressed_responses_are_decoded()
+    {
+        await using var server = await partner.StartOddAsync(("GZIP", "1"));
+        await using var bridge = new McpBridge();
+        await bridge.RegisterAsync(server.Spec);
+        Assert.Equal("fine", (await bridge.CallAsync("odd.fine")).Content);
+    }
+
+    [SkippableFact]
     public async Task Headers_are_sent_to_the_server_and_do_not_appear_in_errors()
     {
         await using var server = await partner.StartModernAsync("serve", "the-token");

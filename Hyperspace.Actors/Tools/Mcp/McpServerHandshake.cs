@@ -117,6 +117,7 @@ internal sealed class McpServerHandshake(
             {
                 UseCookies = false,
                 AllowAutoRedirect = false,
+                AutomaticDecompression = DecompressionMethods.All,
                 ConnectTimeout = ConnectTimeout,
             }
         );

@@ -1,9 +1,11 @@
 // An MCP server whose tools each violate the protocol in a different way. Uses stdio by default.
 // PORT: serve HTTP, with a single JSON response per request.
 // EVENTS: respond with server-sent events.
+// GZIP: compress the responses.
 // FAILURES: the number of initial HTTP requests to abort.
 import { createServer } from "node:http";
 import { createInterface } from "node:readline";
+import { createGzip } from "node:zlib";
 
 const tools = ["fine", "garbage", "huge-line", "wrong-shape", "no-result", "odd-blocks", "many-blocks", "rpc-error", "dies", "silent", "change", "twice", "not-utf8", "deep", "wrong-id",
   "wait", "release", "big-picture", "half-pair", "unknown-block", "null-content", "control-character", "no-answer-in-answer", "relist", "failed-with-data"];
@@ -79,10 +81,12 @@ if (process.env.PORT) {
     for await (const part of request) body.push(part);
     const text = Buffer.concat(body).toString();
     const id = request.method === "POST" ? JSON.parse(text).id : undefined;
+    const gzip = process.env.GZIP && id !== undefined ? createGzip() : undefined;
+    if (gzip) gzip.pipe(response.setHeader("content-encoding", "gzip"));
     response.writeHead(id !== undefined ? 200 : request.method === "POST" ? 202 : 405, { "content-type": process.env.EVENTS ? "text/event-stream" : "application/json" });
     if (id === undefined) response.end();
     else {
-      open.set(id, response);
+      open.set(id, gzip ?? response);
       take(text);
     }
   }).listen(Number(process.env.PORT), "127.0.0.1", () => console.log("listening"));
