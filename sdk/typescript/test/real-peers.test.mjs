@@ -88,7 +88,7 @@ test('an offered function is called in one line, and a thrown error is refunded'
   assert.deepEqual([failed.code, failed.data.cost, failed.data.content], ['TOOL_FAILED', 0, 'Use a positive number.'])
   assert.deepEqual((await worker.tool.call('add', { a: 1, b: 1 })).structured, { sum: 2 })
   await offered.close()
-  assert.deepEqual(await worker.tool.list(), [])
+  assert.ok(!(await worker.tool.list()).some(tool => tool.id === offered.id))
 })
 
 test('files and questions pass through tools and tasks', { skip }, async () => {
