@@ -169,7 +169,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     {
         // The background process holds stdout for as long as the serve command runs.
         const string Script = "(while kill -0 $PPID; do sleep 1; done) 2>/dev/null & echo done";
-        using var serve = Cli.Start(null, "task", "serve", "daemon", "--price", "0.01", "--data", peers.WorkerData, "--", "sh", "-c", Script);
+        using var serve = Cli.Start(null, "task", "serve", "daemon", "--data", peers.WorkerData, "--", "sh", "-c", Script);
         try
         {
             Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
