@@ -71,7 +71,7 @@ class TaskPlan(Record):
 
 
 class TaskStep(Record):
-    """A step of a plan. Set exactly one of task_type, tool and plan."""
+    """A step of a plan. Set exactly one of task_type, tool, plan and approval."""
 
     id: str
     """The step's ID within the plan, such as "find"."""
@@ -92,6 +92,11 @@ class TaskStep(Record):
     """The maximum number of workers to try before the step fails."""
     output: Optional[Dict[str, Any]]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
+    timeout_ms: Optional[int]
+    """The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt
+    gets half of the task's remaining time, provided that another worker can take over."""
+    approval: Optional[str]
+    """A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved."""
 
 
 class _ToolProviderRequired(TypedDict):
@@ -191,6 +196,8 @@ class AssignedTask(Record):
     """The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks."""
     traceparent: Optional[str]
     """The task's W3C Trace Context traceparent, if any. Propagate it with your calls."""
+    reply_to: Optional[str]
+    """The task_id of your question if this task is the answer to it, or null for a new task."""
 
 
 class Audit(Record):
@@ -227,7 +234,7 @@ class BridgedTools(Record):
     note: Optional[str]
     """Instructions for offering the available tools. Present only if the request listed no tools."""
     warning: Optional[str]
-    """A warning that the server runs without a sandbox because none is available. Absent otherwise."""
+    """A warning that no sandbox is available, or that the peer cannot read cwd. Absent otherwise."""
 
 
 class Budget(Record):
@@ -477,6 +484,21 @@ class DashboardAddress(Record):
     """The time at which the link expires."""
 
 
+class DeclaredAnnotations(Record):
+    """The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none."""
+
+    title: Optional[str]
+    """The tool's display name."""
+    read_only_hint: Optional[bool]
+    """Whether the tool changes nothing."""
+    destructive_hint: Optional[bool]
+    """Whether the tool may delete or overwrite data."""
+    idempotent_hint: Optional[bool]
+    """Whether repeating a call has no further effect."""
+    open_world_hint: Optional[bool]
+    """Whether the tool interacts with external systems, such as the web."""
+
+
 class DefaultAudience(Record):
     """The default audience for text."""
 
@@ -493,6 +515,8 @@ class Diagnosis(Record):
     """The checks that were run."""
     findings: List[Finding]
     """The problems found, most severe first. Empty if all checks passed."""
+    disk: Optional[DiskUse]
+    """The disk use of each store, or null if it was not measured."""
 
 
 class DialledPeer(Record):
@@ -522,6 +546,23 @@ class DiscoveryTier(Record):
     """The number of tools that this tier found and earlier tiers did not, before filtering."""
     duration_ms: float
     """The time spent searching the tier, in milliseconds."""
+
+
+class DiskUse(Record):
+    """The disk use of a peer and its retention settings."""
+
+    total_bytes: int
+    """The size of all stores."""
+    stores: List[StoreUse]
+    """The size of each store, largest first."""
+    max_bytes: Optional[int]
+    """The size above which traces are deleted earlier, or null if there is no limit."""
+    retention_days: Optional[float]
+    """The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited."""
+    ledger_retention_days: Optional[float]
+    """The time after which payments are compacted into totals, or null if they never are."""
+    days_to_first_deletion: Optional[float]
+    """The time until records from before an upgrade are first deleted, or null if no such deletion is pending."""
 
 
 class EndedSubscription(Record):
@@ -720,6 +761,19 @@ class Income(Record):
     """The part of the amount that has not been received, such as payments on credit."""
 
 
+class InvocationProgress(Record):
+    """A running tool's report of its progress."""
+
+    progress_id: str
+    """The progress_id that was passed to tool.invoke."""
+    progress: float
+    """The amount of work done, in a unit that the tool chooses."""
+    total: Optional[float]
+    """The total amount of work, or null if it is unknown."""
+    message: Optional[str]
+    """A description of the current step, or null if there is none."""
+
+
 class KeptMemory(Record):
     """A note in the distributed memory."""
 
@@ -860,7 +914,7 @@ class ListedTask(Record):
 
     task_id: str
     """The task ID."""
-    status: Literal["working", "completed", "failed", "canceled"]
+    status: Literal["working", "input-required", "completed", "failed", "canceled"]
     """The status of the task."""
     task_type: Optional[str]
     """The task type, if any."""
@@ -967,6 +1021,19 @@ class NotedTask(Record):
 
     task_id: str
     """The task ID."""
+
+
+class OpenQuestion(Record):
+    """A question that a task's caller must answer."""
+
+    step_id: str
+    """The step that asked. For a nested plan, the IDs of the outer and inner steps, separated by dots."""
+    text: str
+    """The question."""
+    data: Any
+    """Structured data that came with the question, or the input to approve."""
+    approval: bool
+    """Whether the plan requests an approval. Otherwise, a worker asked the question."""
 
 
 class PartHealth(Record):
@@ -1522,6 +1589,22 @@ class StoppingPeer(Record):
     """The ID of the peer."""
 
 
+class StoreUse(Record):
+    """The disk space of one store."""
+
+    name: str
+    """The name of a file or folder in the data directory, or "postgres:" and the name of a table."""
+    bytes: int
+    """The size, including write-ahead logs and indexes."""
+
+
+class StoredLogin(Record):
+    """The result of storing an OAuth login."""
+
+    servers: List[str]
+    """The names of the registered servers that use the login."""
+
+
 class StoredMemory(Record):
     """The result of storing a note."""
 
@@ -1567,6 +1650,21 @@ class Subscription(Record):
     """The topic name."""
 
 
+class TaskAttempt(Record):
+    """One attempt to run a step, including the worker's questions and their answers."""
+
+    worker: Optional[str]
+    """The ID of the tool that was called, or null for a nested plan or an approval."""
+    started_at: Optional[str]
+    """The time at which the attempt started."""
+    ended_at: Optional[str]
+    """The time at which the attempt ended, or null if it is still running."""
+    cost: float
+    """The cost of the attempt."""
+    error: Optional[str]
+    """The error code and message, if the attempt failed."""
+
+
 class TaskProgress(Record):
     """A progress update for a task that you are waiting for."""
 
@@ -1579,7 +1677,7 @@ class TaskResult(Record):
 
     task_id: str
     """The task ID."""
-    status: Literal["working", "completed", "failed", "canceled"]
+    status: Literal["working", "input-required", "completed", "failed", "canceled"]
     """The status of the task."""
     output: Any
     """The output of the final step, or an object with the outputs of all final steps if there are several. For a failed task, the
@@ -1600,6 +1698,14 @@ class TaskResult(Record):
     """The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded."""
     shared_results: bool
     """Whether the recorded run includes the workers' results."""
+    questions: List[OpenQuestion]
+    """The open questions. Answer them with recursive.answer."""
+    text: Optional[str]
+    """The text that the workers returned in addition to a structured output, if any."""
+    blocks: List[Any]
+    """The complete output as MCP content blocks. Empty if the output has no files or links."""
+    resumed_from: Optional[str]
+    """The ID of the task that this task resumes, if any."""
 
 
 class TaskStepResult(Record):
@@ -1607,10 +1713,10 @@ class TaskStepResult(Record):
 
     id: str
     """The step's ID within the plan, or "task" if the task has no plan."""
-    status: Literal["waiting", "working", "completed", "failed", "canceled"]
+    status: Literal["waiting", "working", "input-required", "completed", "failed", "canceled"]
     """The status of the step."""
     work: str
-    """The task type or tool that the step requires."""
+    """The task type or tool that the step requires, "plan" or "approval"."""
     worker: Optional[str]
     """The ID of the tool that executes the step, or null until a worker is chosen."""
     attempts: int
@@ -1625,6 +1731,10 @@ class TaskStepResult(Record):
     """The worker's latest progress message."""
     task_id: Optional[str]
     """The ID of the subtask that runs the step's nested plan, if any."""
+    blocks: List[Any]
+    """The step's files and links as MCP content blocks, unless the task's blocks include them."""
+    history: List[TaskAttempt]
+    """The attempts, oldest first. Of a busy worker's refusals, only the latest is listed. Empty for a step that was not run."""
 
 
 class Tool(Record):
@@ -1661,6 +1771,8 @@ class Tool(Record):
     """The provider's display name, or null unless the provider is this peer or a circle member."""
     audience: str
     """The peers that can find and call the tool: "public", "private" or a circle's name."""
+    annotations: Optional[DeclaredAnnotations]
+    """The annotations that the tool's MCP server declares. Absent if there are none."""
 
 
 class ToolName(Record):
@@ -1778,7 +1890,7 @@ class _TaskStepInputRequired(TypedDict):
 
 
 class TaskStepInput(_TaskStepInputRequired, total=False):
-    """A step of a plan. Set exactly one of task_type, tool and plan."""
+    """A step of a plan. Set exactly one of task_type, tool, plan and approval."""
 
     taskType: str
     """The task type of the worker that executes the step."""
@@ -1797,14 +1909,20 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     """The maximum number of workers to try before the step fails."""
     output: Mapping[str, Any]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
+    timeoutMs: int
+    """The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt
+    gets half of the task's remaining time, provided that another worker can take over."""
+    approval: str
+    """A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved."""
 
 
 TaskPlan._records = {"steps": TaskStep}
 AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
 Audit._records = {"skipped": SkippedEvents}
-Diagnosis._records = {"findings": Finding}
+Diagnosis._records = {"findings": Finding, "disk": DiskUse}
 Discovery._records = {"tools": Tool, "tiers": DiscoveryTier}
+DiskUse._records = {"stores": StoreUse}
 ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
@@ -1828,7 +1946,9 @@ Settlements._records = {"own": Settlement, "heard": Settlement, "pairs": Settlem
 StoredMemory._records = {"preview": NotePreview}
 StreamResult._records = {"receipt": Receipt}
 TaskProgress._records = {"task": TaskResult}
-TaskResult._records = {"steps": TaskStepResult}
+TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion}
+TaskStepResult._records = {"history": TaskAttempt}
+Tool._records = {"annotations": DeclaredAnnotations}
 ToolResult._records = {"receipt": Receipt, "step": TraceStep, "budget": Budget}
 TrafficStatus._records = {"protocols": ProtocolTraffic}
 
@@ -1837,6 +1957,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "bridge.agentCard",
         "bridge.announceA2AAgent",
         "bridge.registerMCPServer",
+        "bridge.storeMCPLogin",
         "circle.configure",
         "circle.getDefault",
         "circle.join",
@@ -1881,6 +2002,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "micropayments.channel.transferred",
         "node.connect",
         "node.diagnose",
+        "node.disk",
         "node.health",
         "node.info",
         "node.names",

@@ -42,7 +42,8 @@ export const errorCodes = {
   "PRICE_CHANGED": -32031,
   "NOT_IMPLEMENTED": -32032,
   "DAILY_LIMIT_EXCEEDED": -32033,
-  "STRANGER_QUOTA_EXCEEDED": -32034
+  "STRANGER_QUOTA_EXCEEDED": -32034,
+  "LOGIN_REQUIRED": -32035
 } as const
 
 /**
@@ -54,6 +55,7 @@ export const methods = {
   "bridge.announceA2AAgent": true,
   "bridge.registerMCPServer": true,
   "bridge.settleMPP": "idempotencyKey",
+  "bridge.storeMCPLogin": true,
   "circle.configure": true,
   "circle.create": false,
   "circle.getDefault": true,
@@ -118,6 +120,7 @@ export const methods = {
   "micropayments.fetch": "idempotencyKey",
   "node.connect": true,
   "node.diagnose": true,
+  "node.disk": true,
   "node.health": true,
   "node.info": true,
   "node.names": true,
@@ -125,6 +128,7 @@ export const methods = {
   "node.peers": true,
   "node.stop": true,
   "node.watch": true,
+  "recursive.answer": false,
   "recursive.cancel": true,
   "recursive.complete": false,
   "recursive.fail": false,
@@ -132,6 +136,7 @@ export const methods = {
   "recursive.list": true,
   "recursive.plan": true,
   "recursive.progress": true,
+  "recursive.resume": false,
   "recursive.run": "idempotencyKey",
   "recursive.serve": true,
   "reputation.explain": true,
@@ -173,6 +178,8 @@ export interface Api {
     registerMCPServer(params: BridgeRegisterMCPServerParams, options?: CallOptions): Promise<BridgedTools>
     /** Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response. If the url parameter is set, that URL is requested. Otherwise, this method resends the session's last request that required a payment but was not paid. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget. */
     settleMPP(params: BridgeSettleMPPParams, options?: CallOptions): Promise<Fetched>
+    /** Stores the OAuth login for a remote MCP server, and reconnects the registered servers that have this URL. The peer refreshes the tokens and never displays them. 'hyperspace tools login' obtains a login and calls this method. */
+    storeMCPLogin(params: BridgeStoreMCPLoginParams, options?: CallOptions): Promise<StoredLogin>
   }
   circle: {
     /** Changes the settings of a circle. An omitted setting stays unchanged. */
@@ -325,6 +332,8 @@ export interface Api {
     connect(params: NodeConnectParams, options?: CallOptions): Promise<DialledPeer>
     /** Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and blockchains. Takes up to five seconds. */
     diagnose(params?: Record<string, never>, options?: CallOptions): Promise<Diagnosis>
+    /** Returns the disk use of each store and the retention settings. */
+    disk(params?: Record<string, never>, options?: CallOptions): Promise<DiskUse>
     /** Returns the health of this peer and each of its components. GET /healthz returns the same information without authentication. */
     health(params?: Record<string, never>, options?: CallOptions): Promise<Health>
     /** Returns this peer's identity, addresses and runtime statistics. */
@@ -341,9 +350,11 @@ export interface Api {
     watch(params?: Record<string, never>, options?: CallOptions): Promise<PeerEvents>
   }
   recursive: {
+    /** Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied approval is final. */
+    answer(params: RecursiveAnswerParams, options?: CallOptions): Promise<TaskResult>
     /** Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended. */
     cancel(params: RecursiveCancelParams, options?: CallOptions): Promise<TaskResult>
-    /** Submits the result of a task assigned to you. */
+    /** Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded. */
     complete(params: RecursiveCompleteParams, options?: CallOptions): Promise<NotedTask>
     /** Reports that a task assigned to you has failed. The payment for the task is refunded. */
     fail(params: RecursiveFailParams, options?: CallOptions): Promise<NotedTask>
@@ -355,7 +366,9 @@ export interface Api {
     plan(params: RecursivePlanParams, options?: CallOptions): Promise<TaskPlan>
     /** Reports progress on a task assigned to you. */
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
-    /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
+    /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. A repeated call returns the same new task, or resumes it if it has failed too. A task with a denied approval cannot be resumed. */
+    resume(params: RecursiveResumeParams, options?: CallOptions): Promise<TaskResult>
+    /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
     run(params: RecursiveRunParams, options?: CallOptions): Promise<TaskResult>
     /** Registers the caller as a worker for a task type while this WebSocket is open. Each task arrives as a recursive.task notification. Respond with recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered again. */
     serve(params: RecursiveServeParams, options?: CallOptions): Promise<ServedTaskType>
@@ -464,7 +477,7 @@ export interface BridgeRegisterMCPServerParams {
   capabilities?: string[] | null | undefined
   /** The time to wait for the server to start, in milliseconds. Defaults to 300000 for stdio servers and 60000 for HTTP servers. After a timeout, the server continues to start, and the next registration waits for it again. */
   startTimeoutMs?: number | null | undefined
-  /** Whether the stdio server keeps no state between calls, in memory or in files. If true, several processes of this peer may each run an instance and share the calls. Default: false. */
+  /** Whether the server keeps no state between calls, in memory or in files. If true, all buyers share one instance, and each process of this peer may run a stdio server. If false, each buyer gets a separate process or HTTP session. Default: false. */
   stateless?: boolean | null | undefined
   /** The absolute paths of the files and folders that a stdio server may read in its sandbox. The data directory stays hidden. */
   allowRead?: string[] | null | undefined
@@ -474,6 +487,10 @@ export interface BridgeRegisterMCPServerParams {
   noSandbox?: boolean | null | undefined
   /** The peers that can find and call the tools: "public", "private" or a circle's name. If omitted, a new registration is public, and a replaced registration keeps its audience. */
   audience?: string | null | undefined
+  /** The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args. */
+  name?: string | null | undefined
+  /** The absolute path of a stdio server's working directory. Defaults to the peer's working directory. */
+  cwd?: string | null | undefined
 }
 
 /** The parameters of bridge.settleMPP. */
@@ -490,6 +507,14 @@ export interface BridgeSettleMPPParams {
   timeoutMs?: number | null | undefined
   /** The idempotency key. A retry with the same key returns the same response and does not pay again. */
   idempotencyKey?: string | null | undefined
+}
+
+/** The parameters of bridge.storeMCPLogin. */
+export interface BridgeStoreMCPLoginParams {
+  /** The server's URL: https://, or http:// on this machine. */
+  url: string
+  /** An object with tokenType, accessToken and obtainedAt. A refresh also requires refreshToken, clientId and authorizationServer, and uses expiresIn, clientSecret and tokenEndpointAuthMethod if they are present. */
+  login: Record<string, unknown>
 }
 
 /** The parameters of circle.configure. */
@@ -1058,6 +1083,18 @@ export interface NodeConnectParams {
   multiaddr: string
 }
 
+/** The parameters of recursive.answer. */
+export interface RecursiveAnswerParams {
+  /** The task ID. */
+  taskId: string
+  /** The answer, as a string or structured data. An approval is answered with true, false, "yes" or "no". */
+  input: unknown
+  /** The question's stepId. Required if the task has several open questions. */
+  stepId?: string | null | undefined
+  /** Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored. Default: true. */
+  wait?: boolean | null | undefined
+}
+
 /** The parameters of recursive.cancel. */
 export interface RecursiveCancelParams {
   /** The task ID. */
@@ -1068,8 +1105,10 @@ export interface RecursiveCancelParams {
 export interface RecursiveCompleteParams {
   /** The task ID from the recursive.task notification. */
   taskId: string
-  /** The result, as a string or structured data. */
+  /** The result, as a string or structured data. To ask the caller, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer arrives as a new task whose replyTo is that ID. */
   output: unknown
+  /** Files and links that accompany the output, as MCP content blocks. */
+  blocks?: unknown[] | null | undefined
 }
 
 /** The parameters of recursive.fail. */
@@ -1084,7 +1123,7 @@ export interface RecursiveFailParams {
 export interface RecursiveGetParams {
   /** The task ID. */
   taskId: string
-  /** Whether to wait for the task to end before returning. Default: false. */
+  /** Whether to wait until the task ends or has an open question. Default: false. */
   wait?: boolean | null | undefined
 }
 
@@ -1112,6 +1151,20 @@ export interface RecursiveProgressParams {
   progress: string
 }
 
+/** The parameters of recursive.resume. */
+export interface RecursiveResumeParams {
+  /** The ID of the failed or canceled task. */
+  taskId: string
+  /** The ID of the session to charge. Defaults to the session of the earlier task. */
+  sessionId?: string | null | undefined
+  /** The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget. */
+  budget?: number | string | null | undefined
+  /** The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task. */
+  timeoutMs?: number | null | undefined
+  /** Whether to wait until the new task ends or has an open question. Default: true. */
+  wait?: boolean | null | undefined
+}
+
 /** The parameters of recursive.run. */
 export interface RecursiveRunParams {
   /** The task, as a string or structured data. */
@@ -1124,9 +1177,9 @@ export interface RecursiveRunParams {
   sessionId?: string | null | undefined
   /** The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends. */
   budget?: number | string | BudgetTerms | null | undefined
-  /** The timeout for the whole task, in milliseconds. Default: 600000. */
+  /** The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total. Default: 600000. */
   timeoutMs?: number | null | undefined
-  /** Whether to wait for the task to end. If false, the call returns immediately, and you can poll recursive.get for the status. Default: true. */
+  /** Whether to wait for the task to end or ask. If false, the call returns immediately, and you can poll recursive.get. Default: true. */
   wait?: boolean | null | undefined
   /** Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default: true. */
   share?: boolean | null | undefined
@@ -1350,6 +1403,8 @@ export interface ToolInvokeParams {
   timeoutMs?: number | null | undefined
   /** The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the peer's open folders. The path is never sent to other peers. */
   folder?: string | null | undefined
+  /** A caller-chosen ID that requests the tool's progress as tool.progress notifications. Requires the WebSocket (/ws) or an NDJSON response. */
+  progressId?: string | null | undefined
 }
 
 /** The parameters of tool.price. */
@@ -1472,7 +1527,7 @@ export interface TaskPlan {
   steps: TaskStep[]
 }
 
-/** A step of a plan. Set exactly one of taskType, tool and plan. */
+/** A step of a plan. Set exactly one of taskType, tool, plan and approval. */
 export interface TaskStep {
   /** The step's ID within the plan, such as "find". */
   id: string
@@ -1492,6 +1547,10 @@ export interface TaskStep {
   tries?: number | null | undefined
   /** A JSON Schema that the step's output must match. If the output does not match, another worker is tried. */
   output?: Record<string, unknown> | null | undefined
+  /** The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt gets half of the task's remaining time, provided that another worker can take over. */
+  timeoutMs?: number | null | undefined
+  /** A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved. */
+  approval?: string | null | undefined
 }
 
 /** The backend that executes a tool: an HTTP service or a built-in tool. */
@@ -1580,6 +1639,8 @@ export interface AssignedTask {
   sessionId: string
   /** The task's W3C Trace Context traceparent, if any. Propagate it with your calls. */
   traceparent: string | null
+  /** The taskId of your question if this task is the answer to it, or null for a new task. */
+  replyTo?: string | null
 }
 
 /** The result of a ledger audit. */
@@ -1612,7 +1673,7 @@ export interface BridgedTools {
   available?: string[]
   /** Instructions for offering the available tools. Present only if the request listed no tools. */
   note?: string
-  /** A warning that the server runs without a sandbox because none is available. Absent otherwise. */
+  /** A warning that no sandbox is available, or that the peer cannot read cwd. Absent otherwise. */
   warning?: string
 }
 
@@ -1848,6 +1909,20 @@ export interface DashboardAddress {
   expiresAt: string
 }
 
+/** The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none. */
+export interface DeclaredAnnotations {
+  /** The tool's display name. */
+  title: string | null
+  /** Whether the tool changes nothing. */
+  readOnlyHint: boolean | null
+  /** Whether the tool may delete or overwrite data. */
+  destructiveHint: boolean | null
+  /** Whether repeating a call has no further effect. */
+  idempotentHint: boolean | null
+  /** Whether the tool interacts with external systems, such as the web. */
+  openWorldHint: boolean | null
+}
+
 /** The default audience for text. */
 export interface DefaultAudience {
   /** A circle's name, or "private". Pass it as the "audience" parameter of other methods. */
@@ -1862,6 +1937,8 @@ export interface Diagnosis {
   checked: string[]
   /** The problems found, most severe first. Empty if all checks passed. */
   findings: Finding[]
+  /** The disk use of each store, or null if it was not measured. */
+  disk?: DiskUse | null
 }
 
 /** The result of connecting to a peer. */
@@ -1888,6 +1965,22 @@ export interface DiscoveryTier {
   found: number
   /** The time spent searching the tier, in milliseconds. */
   durationMs: number
+}
+
+/** The disk use of a peer and its retention settings. */
+export interface DiskUse {
+  /** The size of all stores. */
+  totalBytes: number
+  /** The size of each store, largest first. */
+  stores: StoreUse[]
+  /** The size above which traces are deleted earlier, or null if there is no limit. */
+  maxBytes: number | null
+  /** The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited. */
+  retentionDays: number | null
+  /** The time after which payments are compacted into totals, or null if they never are. */
+  ledgerRetentionDays: number | null
+  /** The time until records from before an upgrade are first deleted, or null if no such deletion is pending. */
+  daysToFirstDeletion: number | null
 }
 
 /** The result of unsubscribing from a gossip topic. */
@@ -2068,6 +2161,18 @@ export interface Income {
   owed: number | string
 }
 
+/** A running tool's report of its progress. */
+export interface InvocationProgress {
+  /** The progressId that was passed to tool.invoke. */
+  progressId: string
+  /** The amount of work done, in a unit that the tool chooses. */
+  progress: number
+  /** The total amount of work, or null if it is unknown. */
+  total: number | null
+  /** A description of the current step, or null if there is none. */
+  message: string | null
+}
+
 /** A note in the distributed memory. */
 export interface KeptMemory {
   /** The note ID. */
@@ -2201,7 +2306,7 @@ export interface ListedTask {
   /** The task ID. */
   taskId: string
   /** The status of the task. */
-  status: "working" | "completed" | "failed" | "canceled"
+  status: "working" | "input-required" | "completed" | "failed" | "canceled"
   /** The task type, if any. */
   taskType: string | null
   /** The ID of the session that pays for the task, if any. */
@@ -2300,6 +2405,18 @@ export interface NotePreview {
 export interface NotedTask {
   /** The task ID. */
   taskId: string
+}
+
+/** A question that a task's caller must answer. */
+export interface OpenQuestion {
+  /** The step that asked. For a nested plan, the IDs of the outer and inner steps, separated by dots. */
+  stepId: string
+  /** The question. */
+  text: string
+  /** Structured data that came with the question, or the input to approve. */
+  data: unknown
+  /** Whether the plan requests an approval. Otherwise, a worker asked the question. */
+  approval: boolean
 }
 
 /** The health of one component of a peer. */
@@ -2816,6 +2933,20 @@ export interface StoppingPeer {
   peerId: string
 }
 
+/** The disk space of one store. */
+export interface StoreUse {
+  /** The name of a file or folder in the data directory, or "postgres:" and the name of a table. */
+  name: string
+  /** The size, including write-ahead logs and indexes. */
+  bytes: number
+}
+
+/** The result of storing an OAuth login. */
+export interface StoredLogin {
+  /** The names of the registered servers that use the login. */
+  servers: string[]
+}
+
 /** The result of storing a note. */
 export interface StoredMemory {
   /** The note ID, or an empty string for a preview. */
@@ -2858,6 +2989,20 @@ export interface Subscription {
   topic: string
 }
 
+/** One attempt to run a step, including the worker's questions and their answers. */
+export interface TaskAttempt {
+  /** The ID of the tool that was called, or null for a nested plan or an approval. */
+  worker: string | null
+  /** The time at which the attempt started. */
+  startedAt: string | null
+  /** The time at which the attempt ended, or null if it is still running. */
+  endedAt: string | null
+  /** The cost of the attempt. */
+  cost: number
+  /** The error code and message, if the attempt failed. */
+  error: string | null
+}
+
 /** A progress update for a task that you are waiting for. */
 export interface TaskProgress {
   /** The current state of the task. */
@@ -2869,7 +3014,7 @@ export interface TaskResult {
   /** The task ID. */
   taskId: string
   /** The status of the task. */
-  status: "working" | "completed" | "failed" | "canceled"
+  status: "working" | "input-required" | "completed" | "failed" | "canceled"
   /** The output of the final step, or an object with the outputs of all final steps if there are several. For a failed task, the partial output. */
   output: unknown
   /** The error code and message, if the task failed. */
@@ -2888,6 +3033,14 @@ export interface TaskResult {
   sharedWith: string | null
   /** Whether the recorded run includes the workers' results. */
   sharedResults: boolean
+  /** The open questions. Answer them with recursive.answer. */
+  questions: OpenQuestion[]
+  /** The text that the workers returned in addition to a structured output, if any. */
+  text: string | null
+  /** The complete output as MCP content blocks. Empty if the output has no files or links. */
+  blocks: unknown[]
+  /** The ID of the task that this task resumes, if any. */
+  resumedFrom: string | null
 }
 
 /** The status and result of one step of a task. */
@@ -2895,8 +3048,8 @@ export interface TaskStepResult {
   /** The step's ID within the plan, or "task" if the task has no plan. */
   id: string
   /** The status of the step. */
-  status: "waiting" | "working" | "completed" | "failed" | "canceled"
-  /** The task type or tool that the step requires. */
+  status: "waiting" | "working" | "input-required" | "completed" | "failed" | "canceled"
+  /** The task type or tool that the step requires, "plan" or "approval". */
   work: string
   /** The ID of the tool that executes the step, or null until a worker is chosen. */
   worker: string | null
@@ -2912,6 +3065,10 @@ export interface TaskStepResult {
   progress: string | null
   /** The ID of the subtask that runs the step's nested plan, if any. */
   taskId: string | null
+  /** The step's files and links as MCP content blocks, unless the task's blocks include them. */
+  blocks: unknown[]
+  /** The attempts, oldest first. Of a busy worker's refusals, only the latest is listed. Empty for a step that was not run. */
+  history: TaskAttempt[]
 }
 
 /** A tool offered by this peer or another peer. */
@@ -2946,6 +3103,8 @@ export interface Tool {
   providerName: string | null
   /** The peers that can find and call the tool: "public", "private" or a circle's name. */
   audience: string
+  /** The annotations that the tool's MCP server declares. Absent if there are none. */
+  annotations?: DeclaredAnnotations
 }
 
 /** Identifies a tool that was registered, changed or unregistered. */

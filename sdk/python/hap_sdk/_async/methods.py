@@ -85,6 +85,8 @@ class BridgeMethods(Methods):
         allow_write: Optional[Sequence[str]] = None,
         no_sandbox: Optional[bool] = None,
         audience: Optional[str] = None,
+        name: Optional[str] = None,
+        cwd: Optional[str] = None,
     ) -> api.BridgedTools:
         """Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that
         parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has
@@ -104,8 +106,9 @@ class BridgeMethods(Methods):
         capabilities: The tags to apply to each tool.
         start_timeout_ms: The time to wait for the server to start, in milliseconds. Defaults to 300000 for stdio servers and 60000 for
             HTTP servers. After a timeout, the server continues to start, and the next registration waits for it again.
-        stateless: Whether the stdio server keeps no state between calls, in memory or in files. If true, several processes of this peer
-            may each run an instance and share the calls. Default: False.
+        stateless: Whether the server keeps no state between calls, in memory or in files. If true, all buyers share one instance, and
+            each process of this peer may run a stdio server. If false, each buyer gets a separate process or HTTP session. Default:
+            False.
         allow_read: The absolute paths of the files and folders that a stdio server may read in its sandbox. The data directory stays
             hidden.
         allow_write: The absolute paths of the files and folders that a stdio server may read and write in its sandbox.
@@ -113,6 +116,9 @@ class BridgeMethods(Methods):
             keys. Default: False.
         audience: The peers that can find and call the tools: "public", "private" or a circle's name. If omitted, a new registration is
             public, and a replaced registration keeps its audience.
+        name: The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is
+            identified by url and args.
+        cwd: The absolute path of a stdio server's working directory. Defaults to the peer's working directory.
         """
         params = {
             "url": url,
@@ -129,6 +135,8 @@ class BridgeMethods(Methods):
             "allowWrite": allow_write,
             "noSandbox": no_sandbox,
             "audience": audience,
+            "name": name,
+            "cwd": cwd,
         }
         return await self._caller.call("bridge.registerMCPServer", params, api.BridgedTools)
 
@@ -165,6 +173,17 @@ class BridgeMethods(Methods):
             "idempotencyKey": idempotency_key,
         }
         return await self._caller.call("bridge.settleMPP", params, api.Fetched)
+
+    async def store_mcp_login(self, url: str, login: Mapping[str, Any]) -> api.StoredLogin:
+        """Stores the OAuth login for a remote MCP server, and reconnects the registered servers that have this URL. The peer refreshes
+        the tokens and never displays them. 'hyperspace tools login' obtains a login and calls this method.
+
+        url: The server's URL: https://, or http:// on this machine.
+        login: An object with token_type, access_token and obtained_at. A refresh also requires refresh_token, client_id and
+            authorization_server, and uses expires_in, client_secret and token_endpoint_auth_method if they are present.
+        """
+        params = {"url": url, "login": login}
+        return await self._caller.call("bridge.storeMCPLogin", params, api.StoredLogin)
 
 
 class CircleMethods(Methods):
@@ -1081,6 +1100,10 @@ class NodeMethods(Methods):
         blockchains. Takes up to five seconds."""
         return await self._caller.call("node.diagnose", {}, api.Diagnosis)
 
+    async def disk(self) -> api.DiskUse:
+        """Returns the disk use of each store and the retention settings."""
+        return await self._caller.call("node.disk", {}, api.DiskUse)
+
     async def health(self) -> api.Health:
         """Returns the health of this peer and each of its components. GET /healthz returns the same information without authentication."""
         return await self._caller.call("node.health", {}, api.Health)
@@ -1117,6 +1140,19 @@ class NodeMethods(Methods):
 class RecursiveMethods(ServeMixin, Methods):
     """recursive.*"""
 
+    async def answer(self, task_id: str, input: Any, *, step_id: Optional[str] = None, wait: Optional[bool] = None) -> api.TaskResult:
+        """Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges
+        its price again. A denied approval is final.
+
+        task_id: The task ID.
+        input: The answer, as a string or structured data. An approval is answered with true, false, "yes" or "no".
+        step_id: The question's step_id. Required if the task has several open questions.
+        wait: Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored.
+            Default: True.
+        """
+        params = {"taskId": task_id, "input": input, "stepId": step_id, "wait": wait}
+        return await self._caller.call("recursive.answer", params, api.TaskResult)
+
     async def cancel(self, task_id: str) -> api.TaskResult:
         """Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.
 
@@ -1125,13 +1161,15 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id}
         return await self._caller.call("recursive.cancel", params, api.TaskResult)
 
-    async def complete(self, task_id: str, output: Any) -> api.NotedTask:
-        """Submits the result of a task assigned to you.
+    async def complete(self, task_id: str, output: Any, *, blocks: Optional[Sequence[Any]] = None) -> api.NotedTask:
+        """Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.
 
         task_id: The task ID from the recursive.task notification.
-        output: The result, as a string or structured data.
+        output: The result, as a string or structured data. To ask the caller, pass {"state": "input-required", "task_id": ID,
+            "question": TEXT}. The answer arrives as a new task whose reply_to is that ID.
+        blocks: Files and links that accompany the output, as MCP content blocks.
         """
-        params = {"taskId": task_id, "output": output}
+        params = {"taskId": task_id, "output": output, "blocks": blocks}
         return await self._caller.call("recursive.complete", params, api.NotedTask)
 
     async def fail(self, task_id: str, error: str) -> api.NotedTask:
@@ -1147,7 +1185,7 @@ class RecursiveMethods(ServeMixin, Methods):
         """Returns the current state of a task.
 
         task_id: The task ID.
-        wait: Whether to wait for the task to end before returning. Default: False.
+        wait: Whether to wait until the task ends or has an open question. Default: False.
         """
         params = {"taskId": task_id, "wait": wait}
         return await self._caller.call("recursive.get", params, api.TaskResult)
@@ -1186,6 +1224,27 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id, "progress": progress}
         return await self._caller.call("recursive.progress", params, api.NotedTask)
 
+    async def resume(
+        self,
+        task_id: str,
+        *,
+        session_id: Optional[str] = None,
+        budget: Optional[api.Amount] = None,
+        timeout_ms: Optional[int] = None,
+        wait: Optional[bool] = None,
+    ) -> api.TaskResult:
+        """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. A
+        repeated call returns the same new task, or resumes it if it has failed too. A task with a denied approval cannot be resumed.
+
+        task_id: The ID of the failed or canceled task.
+        session_id: The ID of the session to charge. Defaults to the session of the earlier task.
+        budget: The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget.
+        timeout_ms: The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.
+        wait: Whether to wait until the new task ends or has an open question. Default: True.
+        """
+        params = {"taskId": task_id, "sessionId": session_id, "budget": budget, "timeoutMs": timeout_ms, "wait": wait}
+        return await self._caller.call("recursive.resume", params, api.TaskResult)
+
     async def run(
         self,
         task: Any,
@@ -1202,9 +1261,9 @@ class RecursiveMethods(ServeMixin, Methods):
         reward: Optional[float] = None,
         folder: Optional[str] = None,
     ) -> api.TaskResult:
-        """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task
-        ends, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The
-        total cost, including subtasks, never exceeds the budget.
+        """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends
+        or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives
+        recursive.progress notifications. The total cost, including subtasks, never exceeds the budget.
 
         task: The task, as a string or structured data.
         task_type: The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the
@@ -1213,9 +1272,10 @@ class RecursiveMethods(ServeMixin, Methods):
         session_id: The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.
         budget: The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task
             ends.
-        timeout_ms: The timeout for the whole task, in milliseconds. Default: 600000.
-        wait: Whether to wait for the task to end. If false, the call returns immediately, and you can poll recursive.get for the
-            status. Default: True.
+        timeout_ms: The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total.
+            Default: 600000.
+        wait: Whether to wait for the task to end or ask. If false, the call returns immediately, and you can poll recursive.get.
+            Default: True.
         share: Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default:
             True.
         idempotency_key: The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.
@@ -1584,6 +1644,7 @@ class ToolMethods(ToolMixin, Methods):
         idempotency_key: Optional[str] = None,
         timeout_ms: Optional[int] = None,
         folder: Optional[str] = None,
+        progress_id: Optional[str] = None,
     ) -> api.ToolResult:
         """Calls a local or remote tool and charges the session's budget. The max_price parameter limits the price. If max_price is
         omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the
@@ -1601,6 +1662,8 @@ class ToolMethods(ToolMixin, Methods):
         timeout_ms: The timeout for the call, in milliseconds. Default: 30000.
         folder: The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved
             against this folder. Defaults to the peer's open folders. The path is never sent to other peers.
+        progress_id: A caller-chosen ID that requests the tool's progress as tool.progress notifications. Requires the WebSocket (/ws)
+            or an NDJSON response.
         """
         params = {
             "toolId": tool_id,
@@ -1610,6 +1673,7 @@ class ToolMethods(ToolMixin, Methods):
             "idempotencyKey": idempotency_key,
             "timeoutMs": timeout_ms,
             "folder": folder,
+            "progressId": progress_id,
         }
         return await self._caller.call("tool.invoke", params, api.ToolResult)
 
