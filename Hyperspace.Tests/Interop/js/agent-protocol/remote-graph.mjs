@@ -79,7 +79,7 @@ const blocks = replyOf(await booking.invoke(say('ticket'))).contentBlocks
 seen.files = blocks.map(({ type, mimeType, data, url, metadata }) => ({ type, mimeType, data, url, name: metadata.filename }))
 const printing = client.threads.stream({ assistantId: bookingAgent })
 await printing.run.start({ input: say('ticket') })
-for await (const message of printing.messages) seen.streamedFiles = (await message).content.map((block) => block.type)
+for await (const message of printing.messages) seen.streamedFiles = (await message.output).content.map((block) => block.type)
 await printing.close()
 const seats = await booking.invoke(say('seats'))
 seen.data = [replyOf(seats).contentBlocks.at(-1).value, seats.seats, '__interrupt__' in seats]
