@@ -98,6 +98,7 @@ internal static class StatusCommand
 
         if (info["disk"].Deserialize<DiskUse>(ApiJson.Options) is { } disk)
         {
+            info.AsObject().Remove("disk");
             info["disk"] = StorageReport.Describe(disk);
             info["retention"] = StorageReport.DescribeRetention(disk);
         }
