@@ -60,8 +60,8 @@ seen.cancelled = [
 
 // A thread's event stream stays open across interrupts.
 const thread = client.threads.stream({ assistantId: bookingAgent })
-await thread.run.start({ input: say('book') })
-const events = await thread.subscribe({ channels: ['lifecycle', 'input', 'updates'] })
+// Subscribe before the run starts. Otherwise the client can miss the events of a fast run.
+const [events] = await Promise.all([thread.subscribe({ channels: ['lifecycle', 'input', 'updates'] }), thread.run.start({ input: say('book') })])
 seen.events = []
 for (const response of ['dunno', 'Rome', undefined]) {
   let interrupt_id
@@ -78,8 +78,9 @@ const replyOf = (values) => new AIMessage(values.messages.at(-1))
 const blocks = replyOf(await booking.invoke(say('ticket'))).contentBlocks
 seen.files = blocks.map(({ type, mimeType, data, url, metadata }) => ({ type, mimeType, data, url, name: metadata.filename }))
 const printing = client.threads.stream({ assistantId: bookingAgent })
+const replies = printing.messages
 await printing.run.start({ input: say('ticket') })
-for await (const message of printing.messages) seen.streamedFiles = (await message.output).content.map((block) => block.type)
+for await (const message of replies) seen.streamedFiles = (await message.output).content.map((block) => block.type)
 await printing.close()
 const seats = await booking.invoke(say('seats'))
 seen.data = [replyOf(seats).contentBlocks.at(-1).value, seats.seats, '__interrupt__' in seats]

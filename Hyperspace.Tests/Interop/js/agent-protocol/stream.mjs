@@ -10,9 +10,11 @@ const seen = {}
 
 // The first run creates the thread.
 const thread = client.threads.stream({ assistantId: agent })
+// Subscribe before the run starts. Otherwise the client can miss the events of a fast run.
+const replies = thread.messages
 const { run_id } = await thread.run.start(say('hello'))
 seen.messages = []
-for await (const message of thread.messages) seen.messages.push(await message.text)
+for await (const message of replies) seen.messages.push(await message.text)
 seen.output = textsOf(await thread.output)
 seen.run = (await client.runs.get(thread.threadId, run_id)).status
 seen.state = textsOf((await thread.state.get({ namespace: [] })).values)
