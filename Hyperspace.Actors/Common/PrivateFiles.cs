@@ -47,6 +47,9 @@ public static class PrivateFiles
         using (var file = Open(temporaryPath, FileMode.Create))
         {
             file.Write(bytes);
+
+            // Otherwise, a power failure after the rename can leave an empty file.
+            file.Flush(flushToDisk: true);
         }
 
         RestrictToOwner(temporaryPath);
