@@ -17,8 +17,8 @@ public interface ICircleRecords
 
     /// <summary>
     /// Delivers the records of all circles to a handler, including this peer's own, in batches and in the order in which they were stored. Delivery is at least
-    /// once: if the handler throws, the batch is retried with backoff. The records are verified, and their authors are or were members. The payloads are not
-    /// validated.
+    /// once: if the handler throws, the batch's records are delivered singly. A record that still fails is retried with backoff, after later records. The
+    /// records are verified, and their authors are or were members. The payloads are not validated.
     /// </summary>
     /// <param name="consumer">
     /// A stable name under which the position is saved, so that delivery resumes after a restart. If null, delivery starts with the oldest stored record.
