@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Cluster;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -75,7 +76,7 @@ public static class ClusterMemberExtensions
     /// </summary>
     public static IServiceCollection AddHyperspaceMember(this IServiceCollection services, PeerOptions options)
     {
-        services.TryAddSingleton(TimeProvider.System);
+        services.TryAddSingleton<TimeProvider>(new SteadyClock(TimeProvider.System));
         services.AddSingleton(options);
         services.AddSingleton(s => IdentityStore.LoadOrCreate(options.DataDirectory, s.GetRequiredService<TimeProvider>()));
 

@@ -2,6 +2,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Circles;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -46,7 +47,7 @@ public static class PeerExtensions
     /// <param name="getStores">A function that returns the stores of all components, or null to measure and delete nothing.</param>
     public static IServiceCollection AddHyperspacePeer(this IServiceCollection services, PeerOptions options, Func<StoreManifest>? getStores = null)
     {
-        services.TryAddSingleton(TimeProvider.System);
+        services.TryAddSingleton<TimeProvider>(new SteadyClock(TimeProvider.System));
         services.AddSingleton(options);
         services.AddSingleton(new PeerStorage(options, getStores ?? (() => new StoreManifest())));
         services.AddSingleton(s => IdentityStore.LoadOrCreate(options.DataDirectory, s.GetRequiredService<TimeProvider>()));

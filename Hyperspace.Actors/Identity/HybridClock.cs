@@ -3,6 +3,12 @@ namespace Hyperspace.Actors.Identity;
 /// <summary>A hybrid logical timestamp: Unix milliseconds and a counter that orders events within the same millisecond.</summary>
 public readonly record struct HybridTime(ulong WallMs, uint Counter) : IComparable<HybridTime>
 {
+    /// <summary>The value of <see cref="SignedEnvelope.MaxClockSkew"/> in milliseconds.</summary>
+    public static ulong MaxSkewMs => (ulong)SignedEnvelope.MaxClockSkew.TotalMilliseconds;
+
+    /// <summary>Returns whether this timestamp is so far ahead of a time that other peers reject a record with it.</summary>
+    public bool IsInFuture(DateTimeOffset now) => WallMs > (ulong)now.ToUnixTimeMilliseconds() + MaxSkewMs;
+
     /// <summary>
     /// Returns the next timestamp for the wall clock time <paramref name="wallMs"/>. The result is always greater than this timestamp, even if the wall clock
     /// moved backward.
@@ -13,20 +19,25 @@ public readonly record struct HybridTime(ulong WallMs, uint Counter) : IComparab
     public int CompareTo(HybridTime other) => (WallMs, Counter).CompareTo((other.WallMs, other.Counter));
 }
 
-/// <summary>A hybrid logical clock that generates strictly increasing timestamps. This type is thread-safe.</summary>
+/// <summary>
+/// A hybrid logical clock that generates strictly increasing timestamps, unless the wall clock is set back by more than
+/// <see cref="SignedEnvelope.MaxClockSkew"/>. It then starts again from the wall clock, because other peers would reject every later timestamp. This type is
+/// thread-safe.
+/// </summary>
 /// <param name="time">The wall clock.</param>
-/// <param name="after">A lower bound. Every generated timestamp is greater than this value, even if the wall clock is behind it.</param>
+/// <param name="after">A lower bound. Timestamps are greater than this value, even if the wall clock is slightly behind it.</param>
 public sealed class HybridClock(TimeProvider time, HybridTime after = default)
 {
     private readonly Lock _gate = new();
     private HybridTime _last = after;
 
-    /// <summary>Returns a timestamp that is greater than all previous timestamps.</summary>
+    /// <summary>Returns the next timestamp.</summary>
     public HybridTime Next()
     {
         lock (_gate)
         {
-            return _last = _last.Next((ulong)time.GetUtcNow().ToUnixTimeMilliseconds());
+            var now = time.GetUtcNow();
+            return _last = (_last.IsInFuture(now) ? default : _last).Next((ulong)now.ToUnixTimeMilliseconds());
         }
     }
 }

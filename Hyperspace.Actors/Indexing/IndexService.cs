@@ -49,9 +49,15 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
     {
         var entry = (_kinds.TryGetValue(record.Type, out var kind) ? IndexEntry.Create(record, kind, _time.GetUtcNow()) : null)
             ?? throw new ArgumentException($"The index does not accept this {record.Type} record: it is invalid, expired or not public.", nameof(record));
-        if (_routing.IsEnabled && Locked(_ => _publications.Add(entry)))
+        if (_routing.IsEnabled && Locked(Add))
         {
             _wake[entry.IsTermList ? 1 : 0].Set();
+        }
+
+        bool Add(DateTimeOffset now)
+        {
+            _publications.RemoveIfInFuture(entry, now);
+            return _publications.Add(entry);
         }
     }
 

@@ -93,6 +93,15 @@ internal sealed class IndexStore
 
     public void RemoveExpired(DateTimeOffset now) => _byId.Values.Where(stored => stored.Entry.ExpiresAt <= now).ToList().ForEach(Remove);
 
+    /// <summary>Removes a record if it is stored.</summary>
+    public void Remove(ulong id)
+    {
+        if (_byId.TryGetValue(id, out var stored))
+        {
+            Remove(stored);
+        }
+    }
+
     private List<Stored> GetTermLists(IndexKey prefix) =>
         _termListsByPrefix.GetValueOrDefault(prefix) ?? (_termListsByPrefix[prefix] = _termLists.FindAll(stored => !stored.Entry.GetTerms(prefix).IsEmpty));
 

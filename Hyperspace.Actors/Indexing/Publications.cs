@@ -27,6 +27,16 @@ internal sealed class Publications(IndexNode node)
         return true;
     }
 
+    /// <summary>Removes the published version of a record if a wrong clock dated it in the future, because it would outrank every new version.</summary>
+    public void RemoveIfInFuture(IndexEntry entry, DateTimeOffset now)
+    {
+        if (_records.GetValueOrDefault(entry.Identity)?.Entry is { } published && published.Envelope.Time.IsInFuture(now))
+        {
+            _records.Remove(entry.Identity);
+            node.Store.Remove(published.Id);
+        }
+    }
+
     /// <summary>Returns the next write, or null if none is due. Report its end with <see cref="OnWritten"/>.</summary>
     /// <param name="termLists">Whether to write a term list or other records. A term list can take minutes in a large network, and must not delay them.</param>
     /// <param name="now">The current time.</param>

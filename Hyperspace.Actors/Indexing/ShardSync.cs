@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
@@ -31,7 +32,7 @@ internal sealed class ShardSync(IndexNode node)
         var nearest = node.Routing.IsServer ? node.Routing.GetClosestServers(new IndexKey(node.Routing.Self.DhtPosition), IndexLimits.Replicas) : [];
         _progress.Keys.Except(nearest).ToList().ForEach(departed => _progress.Remove(departed));
         var peer = nearest.Take(EagerPeers).FirstOrDefault(other => !_progress.ContainsKey(other));
-        if (peer is null && now >= _nextPeriodic)
+        if (peer is null && now.HasReached(_nextPeriodic, IndexLimits.SyncInterval))
         {
             _nextPeriodic = now + IndexLimits.SyncInterval;
             node.Store.RemoveExpired(now);
@@ -41,7 +42,7 @@ internal sealed class ShardSync(IndexNode node)
         if (peer is not null)
         {
             _current = _progress[peer] =
-                _progress.GetValueOrDefault(peer) is { } known && now - known.CreatedAt < CursorLifetime ? known : new Progress(peer, now);
+                _progress.GetValueOrDefault(peer) is { } known && (now - known.CreatedAt).Duration() < CursorLifetime ? known : new Progress(peer, now);
             (_current.SyncedAt, _requests, _hasMore) = (now, 0, true);
             _wanted.Clear();
         }

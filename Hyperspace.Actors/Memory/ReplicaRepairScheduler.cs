@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Memory;
@@ -23,7 +24,7 @@ internal sealed class ReplicaRepairScheduler(MemoryOptions options)
     /// <summary>Returns whether a check is due. If so, the caller must run it and then call <see cref="End"/>.</summary>
     public bool TryBegin(DateTimeOffset now)
     {
-        var isPeriodic = now >= _nextPeriodic;
+        var isPeriodic = now.HasReached(_nextPeriodic, options.CheckInterval);
         var backoffSeconds = options.RepairInterval.TotalSeconds * (Math.Pow(2, _checks / 2.0) - 1);
         if (_isRunning || !(isPeriodic || (_isRequested && (now - _lastEnd).TotalSeconds >= backoffSeconds)))
         {

@@ -14,10 +14,12 @@ internal readonly record struct PublicationPace(int Count, DateTimeOffset Last)
 
     /// <summary>Returns the time until the next publication is allowed. The result is not positive if it is allowed now.</summary>
     public TimeSpan GetWait(DateTimeOffset now, TimeSpan maxBackoff) =>
-        Count < ExchangeLimits.UndelayedPublications ? TimeSpan.Zero : GetBackoff(Count - ExchangeLimits.UndelayedPublications, maxBackoff) - (now - Last);
+        Count < ExchangeLimits.UndelayedPublications
+            ? TimeSpan.Zero
+            : GetBackoff(Count - ExchangeLimits.UndelayedPublications, maxBackoff) - (now - Last).Duration();
 
     /// <summary>Returns whether the subject was published recently enough for the backoff to continue.</summary>
-    public bool IsRepeat(DateTimeOffset now, TimeSpan maxBackoff) => Count > 0 && (now - Last) / 2 <= maxBackoff;
+    public bool IsRepeat(DateTimeOffset now, TimeSpan maxBackoff) => Count > 0 && (now - Last).Duration() / 2 <= maxBackoff;
 
     /// <summary>Returns the pace after a publication.</summary>
     public PublicationPace Next(DateTimeOffset now, TimeSpan maxBackoff) => new(IsRepeat(now, maxBackoff) ? Count + 1 : 1, now);

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Replication;
@@ -15,7 +16,7 @@ internal sealed class PullSchedule(ExchangeBudget budget, TimeSpan interval, int
     public bool TryBegin(string subject, int requestBytes, DateTimeOffset now)
     {
         var known = _subjects.GetValueOrDefault(subject);
-        if (now < known?.DueAt || !budget.Allows(isRepeat: known is { HasSucceeded: true }, now))
+        if ((known is not null && !now.HasReached(known.DueAt, interval)) || !budget.Allows(isRepeat: known is { HasSucceeded: true }, now))
         {
             return false;
         }

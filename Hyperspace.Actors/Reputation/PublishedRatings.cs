@@ -16,11 +16,14 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
     public bool Allows(string payee, RatingScope scope, DateTimeOffset now)
     {
         var isAutomatic = scope == RatingScope.Automatic;
-        var today = OldestFirst.FindAll(r => now - r.Entry.RatedAt < Day && (r.Entry.Scope == RatingScope.Automatic) == isAutomatic);
-        var payees = OldestFirst.Where(r => now - r.Entry.RatedAt < ReputationLimits.IndexLifetime).Select(r => r.Ratee).ToHashSet(StringComparer.Ordinal);
+        var today = OldestFirst.FindAll(r => (now - r.Entry.RatedAt).Duration() < Day && (r.Entry.Scope == RatingScope.Automatic) == isAutomatic);
+        var payees = OldestFirst
+            .Where(r => (now - r.Entry.RatedAt).Duration() < ReputationLimits.IndexLifetime)
+            .Select(r => r.Ratee)
+            .ToHashSet(StringComparer.Ordinal);
         return today.Count < (isAutomatic ? ReputationLimits.MaxAutomaticRatingsPerDay : ReputationLimits.MaxAgentRatingsPerDay)
             && (payees.Contains(payee) || payees.Count < (isAutomatic ? ReputationLimits.MaxAutomaticPayees : ReputationLimits.MaxPublishedPayees))
-            && !(isAutomatic && today.Exists(r => r.Ratee == payee && now - r.Entry.RatedAt < ReputationLimits.AutomaticRatingInterval));
+            && !(isAutomatic && today.Exists(r => r.Ratee == payee && (now - r.Entry.RatedAt).Duration() < ReputationLimits.AutomaticRatingInterval));
     }
 
     /// <summary>Adds a rating, and removes the ratings that have expired or were replaced. A duplicate has no effect.</summary>
@@ -42,5 +45,8 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
 
     // The latest unexpired rating of each slot, newest first.
     private static IEnumerable<VerifiedRating> GetCurrent(ImmutableList<VerifiedRating> ratings, DateTimeOffset now) =>
-        ratings.Reverse().Where(r => now - r.Entry.RatedAt < ReputationLimits.IndexLifetime).DistinctBy(Ratings.GetIndexSlot, StringComparer.Ordinal);
+        ratings
+            .Reverse()
+            .Where(r => (now - r.Entry.RatedAt).Duration() < ReputationLimits.IndexLifetime)
+            .DistinctBy(Ratings.GetIndexSlot, StringComparer.Ordinal);
 }

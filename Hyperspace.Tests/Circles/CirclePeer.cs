@@ -26,6 +26,9 @@ internal sealed class CirclePeer(string name, Func<PeerOptions, PeerOptions>? co
 
     public NetworkMode Network { get; init; }
 
+    /// <summary>The peer's clock, or null for the system clock.</summary>
+    public TimeProvider? Time { get; init; }
+
     public Wiretap Wiretap { get; } = new();
 
     public static async Task<CirclePeer> StartAsync(string name)
@@ -50,7 +53,14 @@ internal sealed class CirclePeer(string name, Func<PeerOptions, PeerOptions>? co
             apiPort: 0,
             LogSettings.FromEnvironment(),
             CancellationToken.None,
-            configureServices: services => services.AddSingleton<ISwitch>(s => Wiretap.Wrap(s.GetRequiredService<NeighborSwitch>()))
+            configureServices: services =>
+            {
+                services.AddSingleton<ISwitch>(s => Wiretap.Wrap(s.GetRequiredService<NeighborSwitch>()));
+                if (Time is not null)
+                {
+                    services.AddSingleton(Time);
+                }
+            }
         );
         (Id, Api) = (_process.PeerId, ApiClient.ForDataDirectory(_directory.FullName));
     }

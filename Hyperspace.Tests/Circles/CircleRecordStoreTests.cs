@@ -104,6 +104,47 @@ public sealed class CircleRecordStoreTests
         Assert.Equal("the envelope has expired", reason);
     }
 
+    [Fact]
+    public async Task Record_that_always_fails_does_not_stall_the_feed_and_is_delivered_once_it_can_be()
+    {
+        using var store = new CircleRecordStore(SqliteFile.InMemory);
+        var (time, delivered, poison) = (new FakeTimeProvider(), new System.Collections.Concurrent.ConcurrentQueue<ulong>(), 2UL);
+        using var feed = new CircleRecordFeed(store, "consumer", ["test"], HandleAsync, time, NullLogger.Instance);
+        _ = feed.RunAsync();
+        store.Put(Circle, [Seal(Ada, 1), Seal(Ada, 2), Seal(Ada, 3)]);
+        feed.Notify();
+        await Eventually.TrueAsync(() => delivered.Count == 2);
+        store.Put(Circle, [Seal(Ada, 4)]);
+        feed.Notify();
+        await Eventually.TrueAsync(() => delivered.Count == 3);
+        Assert.Equal(1, store.GetPosition("consumer"));
+
+        Volatile.Write(ref poison, 0);
+        await Eventually.TrueAsync(() =>
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            return store.GetPosition("consumer") == 4;
+        });
+        Assert.Equal([1UL, 3UL, 4UL, 2UL], delivered.ToArray());
+
+        Task HandleAsync(IReadOnlyList<SignedEnvelope> records, CancellationToken _)
+        {
+            var times = records.Select(record => record.Time.WallMs).ToList();
+            (times.Contains(Volatile.Read(ref poison)) ? throw new InvalidDataException("Poison.") : times).ForEach(delivered.Enqueue);
+            return Task.CompletedTask;
+        }
+    }
+
+    [Fact]
+    public void Only_a_record_that_was_just_signed_replaces_a_version_from_the_future()
+    {
+        using var store = new CircleRecordStore(SqliteFile.InMemory);
+        store.Put(Circle, [Seal(Ada, int.MaxValue, "a")]);
+        Assert.False(store.Put(Circle, [Seal(Ada, 1, "a")]));
+        Assert.True(store.Put(Circle, [Seal(Ada, 2, "a")], isJustSigned: true));
+        Assert.False(store.Put(Circle, [Seal(Ada, 1, "a")], isJustSigned: true));
+    }
+
     private static IReadOnlyList<SignedEnvelope> ReadAll(CircleRecordStore store) => store.Read(["test"], 0, 1000).Records;
 
     private static SignedEnvelope Seal(KeyPair author, int time, string slot = "") =>

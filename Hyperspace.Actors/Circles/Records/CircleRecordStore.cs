@@ -2,6 +2,7 @@ using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Circles.Records;
@@ -32,7 +33,9 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Usage> _usage = [];
+    private readonly SqliteEraser _eraser = new(path);
     private SqliteConnection? _connection;
+    private bool _hasDeletedText;
     private bool _isDisposed;
 
     /// <summary>Whether the store may contain records. A peer without circles never creates the file.</summary>
@@ -41,8 +44,11 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
     private SqliteConnection Connection => _isDisposed ? throw new ObjectDisposedException(FileName) : _connection ??= Open();
 
     /// <summary>Stores records in one transaction. A record is dropped if its slot holds a later record.</summary>
+    /// <param name="circleId">The circle.</param>
+    /// <param name="records">The records.</param>
+    /// <param name="isJustSigned">Whether this peer has just signed the records. They then also replace versions dated in the future.</param>
     /// <returns>Whether any record was new.</returns>
-    public bool Put(string circleId, IReadOnlyList<SignedEnvelope> records)
+    public bool Put(string circleId, IReadOnlyList<SignedEnvelope> records, bool isJustSigned = false)
     {
         lock (_gate)
         {
@@ -50,13 +56,19 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
             try
             {
                 using var transaction = Connection.BeginTransaction();
-                var added = records.Count(record => Put(circleId, record, usage));
+                var added = records.Count(record => Put(circleId, record, usage, isJustSigned));
                 while (usage.Bytes > maxBytes || usage.Count > CircleLimits.MaxRecords)
                 {
                     Evict(circleId, usage);
                 }
 
                 transaction.Commit();
+                if (_hasDeletedText)
+                {
+                    _hasDeletedText = false;
+                    _eraser.Request();
+                }
+
                 return added > 0;
             }
             catch (SqliteException)
@@ -151,6 +163,7 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
             if (Exists && Connection.Execute(sql, ("$circles", string.Join(' ', circleIds)), ("$now", now.ToUnixTimeMilliseconds())) > 0)
             {
                 _usage.Clear();
+                _eraser.Request();
             }
         }
     }
@@ -161,11 +174,12 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
         lock (_gate)
         {
             _isDisposed = true;
+            _eraser.Dispose();
             _connection?.Dispose();
         }
     }
 
-    private bool Put(string circleId, SignedEnvelope record, Usage usage)
+    private bool Put(string circleId, SignedEnvelope record, Usage usage, bool isJustSigned)
     {
         var id = Convert.FromHexString(record.Id);
         (string, object)[] slot =
@@ -175,7 +189,13 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
             ("$slot", record.Slot.Length > 0 ? "/" + record.Slot : record.Id),
         ];
         (string, object)[] version = [("$wall", (long)record.Time.WallMs), ("$counter", record.Time.Counter), ("$id", id)];
-        Delete("circle = $circle AND author = $author AND slot = $slot AND (wall_ms, counter, id) < ($wall, $counter, $id)", usage, [.. slot, .. version]);
+        var count = usage.Count;
+        Delete(
+            "circle = $circle AND author = $author AND slot = $slot AND ((wall_ms, counter, id) < ($wall, $counter, $id) OR wall_ms > $latest)",
+            usage,
+            [.. slot, .. version, ("$latest", isJustSigned ? (long)(record.Time.WallMs + HybridTime.MaxSkewMs) : long.MaxValue)]
+        );
+        _hasDeletedText |= usage.Count < count && record.Type is EnvelopeTypes.MemoryForget or EnvelopeTypes.PlaybookDelta or EnvelopeTypes.Trajectory;
         var isNew =
             Connection.Execute(
                 "INSERT OR IGNORE INTO records VALUES (NULL, $circle, $id, $author, $slot, $type, $wall, $counter, $expires, length($bytes), $bytes)",

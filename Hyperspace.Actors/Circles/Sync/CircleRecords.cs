@@ -58,7 +58,12 @@ internal sealed partial class CircleRecords(
     public async Task<int> PublishAsync(SignedEnvelope record)
     {
         var state = circles.State;
-        if (record.Audience.CircleId is not { } circleId || state.Find(circleId) is not { } circle || !state.IsActive(circle) || !Store(circleId, [record]))
+        if (
+            record.Audience.CircleId is not { } circleId
+            || state.Find(circleId) is not { } circle
+            || !state.IsActive(circle)
+            || !Store(circleId, [record], isJustSigned: true)
+        )
         {
             return 0;
         }
@@ -201,11 +206,11 @@ internal sealed partial class CircleRecords(
         return (skipsInvalid || records.Count == received.Count) && Store(circle.Id, records);
     }
 
-    private bool Store(string circleId, IReadOnlyList<SignedEnvelope> records)
+    private bool Store(string circleId, IReadOnlyList<SignedEnvelope> records, bool isJustSigned = false)
     {
         try
         {
-            if (store.Put(circleId, records))
+            if (store.Put(circleId, records, isJustSigned))
             {
                 NotifyConsumers();
             }

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
@@ -81,7 +82,7 @@ internal sealed class LocalRing(
     {
         lock (_gate)
         {
-            if (maxAge > TimeSpan.Zero && time.GetUtcNow() < _nextLookup)
+            if (maxAge > TimeSpan.Zero && !time.GetUtcNow().HasReached(_nextLookup, maxAge))
             {
                 return;
             }

@@ -71,7 +71,7 @@ internal sealed class RingCache(IIndex index, TimeProvider time, TimeSpan maxAge
     /// <summary>Fetches the ring records under those keys that have no recent ring in the cache.</summary>
     public async Task RefreshAsync(IEnumerable<IndexKey> keys, CancellationToken cancellationToken)
     {
-        var stale = keys.Distinct().Where(key => !Find(key).Any(ring => time.GetUtcNow() - ring.Received < maxAge)).ToList();
+        var stale = keys.Distinct().Where(key => !Find(key).Any(ring => (time.GetUtcNow() - ring.Received).Duration() < maxAge)).ToList();
         if (stale.Count > 0)
         {
             var found = await index.GetAsync(new IndexQuery(stale, stale.Count * MaxBytesPerKey), cancellationToken).ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Search;
@@ -31,7 +32,7 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, II
                 return null;
             }
 
-            var isRenewal = now >= _nextRenewal;
+            var isRenewal = now.HasReached(_nextRenewal, RenewalInterval);
             _nextRenewal = isRenewal ? now + RenewalInterval : _nextRenewal;
             var record = isRenewal || ring != _ring ? RingRecords.SealRing(identity, ring.Members, clock.Next()) : null;
             if (record is not null)

@@ -24,7 +24,12 @@ internal sealed class PayerBalanceCache(IChains chains, TimeProvider time)
     public async Task<Amount> GetBalanceAsync(ulong chainId, Currency currency, string payer)
     {
         var now = time.GetUtcNow();
-        if (_balances.TryGetValue((chainId, payer), out var cached) && now - cached.At < MaxAge && !cached.Micro.IsFaulted && !cached.Micro.IsCanceled)
+        if (
+            _balances.TryGetValue((chainId, payer), out var cached)
+            && (now - cached.At).Duration() < MaxAge
+            && !cached.Micro.IsFaulted
+            && !cached.Micro.IsCanceled
+        )
         {
             return new Amount(await cached.Micro.ConfigureAwait(false), currency);
         }

@@ -21,7 +21,7 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
 
     /// <summary>Returns a peer's record from the cache if it was confirmed in the last 30 seconds, and otherwise calls <see cref="FetchAsync"/>.</summary>
     public Task<PeerCapabilities?> GetAsync(PeerId provider, CancellationToken cancellationToken) =>
-        store.GetAndTouch(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < MaxCacheAge
+        store.GetAndTouch(provider) is { } known && (peer.Time.GetUtcNow() - known.ReceivedAt).Duration() < MaxCacheAge
             ? Task.FromResult<PeerCapabilities?>(known.Record)
             : FetchAsync(provider, cancellationToken);
 

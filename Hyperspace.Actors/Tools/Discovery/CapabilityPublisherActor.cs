@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Tools.Common;
@@ -125,7 +126,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         }
 
         var connected = _peer.Switch.ConnectedPeers.Concat(_peer.Switch.LimitedPeers).ToHashSet();
-        foreach (var follower in _followers.TakeOutdated(record.Sequence, connected.Contains, _peer.Time.GetUtcNow()))
+        foreach (var follower in _followers.TakeOutdated(record.Sequence, connected.Contains, _peer.Time.GetMonotonicNow()))
         {
             var notification = NotifyAsync(follower, digest.Value);
             _deliveries.AddRange(connected.Contains(follower) && !_peer.Switch.IsUnresponsive(follower) ? [notification] : []);
@@ -138,9 +139,13 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         {
             await _peer.Rpc.CallUnaryAsync(follower, RpcMethods.CapabilitiesChanged, digest.Bytes, NotifyTimeout).ConfigureAwait(false);
         }
-        catch (RpcException)
+        catch (RpcException e)
         {
-            _followers.OnFailed(follower);
+            // A follower that rejects the digest's time is still there, and needs the record that is signed after the clock is corrected.
+            if (e.Status != RpcStatus.InvalidArgument)
+            {
+                _followers.OnFailed(follower);
+            }
         }
     }
 

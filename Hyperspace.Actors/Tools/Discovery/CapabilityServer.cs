@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Wire;
@@ -20,7 +21,7 @@ internal sealed class CapabilityServer(ProviderServices peer, ToolCatalog catalo
         if (request.Follow is FollowMode.WhileConnected or FollowMode.InUse)
         {
             var isTrusted = peer.Directory.IsTrusted(call.Caller.ToString());
-            followers.Add(call.Caller, record.Sequence, request.Follow == FollowMode.InUse, isTrusted, peer.Time.GetUtcNow());
+            followers.Add(call.Caller, record.Sequence, request.Follow == FollowMode.InUse, isTrusted, peer.Time.GetMonotonicNow());
 
             // The publisher may have announced a change before the follower was in the table.
             record = own.Current();

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -121,7 +122,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     {
         var requests = new List<(PeerId, FollowMode)>();
         var neighbors = _peers.Values.Count(entry => entry.Priority == FollowPriority.Neighbor && (entry.IsFollowed || entry.IsInFlight));
-        foreach (var (peer, entry) in _peers.Where(p => p.Value.DueAt <= now && !p.Value.IsInFlight && (p.Value.IsConnected || p.Value.Failures < MaxFailures)))
+        var reached = _peers.Where(p => now.HasReached(p.Value.DueAt, DiscoveryLimits.FollowInterval));
+        foreach (var (peer, entry) in reached.Where(p => !p.Value.IsInFlight && (p.Value.IsConnected || p.Value.Failures < MaxFailures)))
         {
             var priority = getPriority(peer);
             entry.Priority =

@@ -13,7 +13,7 @@ internal sealed class FollowerTable
     /// <param name="sequence">The sequence number of the record that the follower has.</param>
     /// <param name="isUser">Whether the follower uses this peer's tools. A user is dialed if it is not connected.</param>
     /// <param name="isTrusted">Whether the follower is a circle member or a trusted peer.</param>
-    /// <param name="now">The current time.</param>
+    /// <param name="now">The monotonic time, so that a wrong clock does not end a subscription.</param>
     public void Add(PeerId peer, ulong sequence, bool isUser, bool isTrusted, DateTimeOffset now)
     {
         lock (_gate)
@@ -39,7 +39,7 @@ internal sealed class FollowerTable
         lock (_gate)
         {
             _followers.Where(follower => follower.Value.Expires <= now).ToList().ForEach(expired => _followers.Remove(expired.Key));
-            var due = _followers.Where(f => f.Value.Sequence < sequence && (f.Value is { IsUser: true, HasFailed: false } || isConnected(f.Key))).ToList();
+            var due = _followers.Where(f => f.Value.Sequence != sequence && (f.Value is { IsUser: true, HasFailed: false } || isConnected(f.Key))).ToList();
             due.ForEach(follower => _followers[follower.Key] = follower.Value with { Sequence = sequence });
             return [.. due.Select(follower => follower.Key)];
         }

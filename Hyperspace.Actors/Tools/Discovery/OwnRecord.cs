@@ -37,6 +37,7 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     private readonly Dictionary<Audience, (SignedCapabilities Record, DateTimeOffset RenewedAt)> _published = [];
     private (IReadOnlyList<IndexKey> Keys, DateTimeOffset SignedAt) _terms = ([], default);
     private ulong _sequence;
+    private ulong _abandonedSequence;
 
     /// <summary>
     /// Whether the public record goes into the index and gossip. In circles mode it does not, because a member in public mode would forward it to strangers.
@@ -106,7 +107,7 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
         }
 
         var isChanged = !_published.TryGetValue(audience, out var last) || last.Record.Sequence != record.Sequence;
-        if (!isChanged && now - last.RenewedAt < DiscoveryLimits.DigestInterval)
+        if (!isChanged && (now - last.RenewedAt).Duration() < DiscoveryLimits.DigestInterval)
         {
             return null;
         }
@@ -118,6 +119,7 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     private SignedCapabilities GetRecord(Audience audience)
     {
         var (now, tools, addresses) = (peer.Time.GetUtcNow(), State, getAddresses().ToList());
+        FollowClock(now);
         var listed = string.Join(' ', addresses);
         var last = _records.GetValueOrDefault(audience) is { } entry && now - entry.Record.SignedAt < DiscoveryLimits.RecordLifetime / 2 ? entry : null;
         if (last is not null && ReferenceEquals(last.Tools, tools) && last.Addresses == listed)
@@ -130,6 +132,19 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
         var record = last is not null && last.Record.Content.Equals(content) ? last.Record : Seal(content, audience, now);
         _records[audience] = new Entry(record, tools, listed);
         return record;
+    }
+
+    // Other peers reject a record from the future, so everything is signed again after the clock was set back. If it was set back by mistake, other peers
+    // have the abandoned record and ignore lower numbers, so everything is also signed again when the clock passes that record.
+    private void FollowClock(DateTimeOffset now)
+    {
+        var isSetBack = new HybridTime(_sequence, 0).IsInFuture(now);
+        if (isSetBack || (_abandonedSequence != 0 && _abandonedSequence < (ulong)now.ToUnixTimeMilliseconds()))
+        {
+            (_sequence, _abandonedSequence) = isSetBack ? (0, _sequence) : (_sequence, 0UL);
+            _records.Clear();
+            _terms = ([], default);
+        }
     }
 
     private IEnumerable<ToolDefinition> GetTools(Audience audience) => State.Tools.Values.Select(t => t.Definition).Where(t => IsListed(t.Audience, audience));

@@ -37,7 +37,7 @@ internal sealed class ProviderSearch(
     {
         lock (_gate)
         {
-            return _searched.TryGetValue(GetName(terms), out var at) && peer.Time.GetUtcNow() - at < DiscoveryLimits.RefreshInterval;
+            return _searched.TryGetValue(GetName(terms), out var at) && (peer.Time.GetUtcNow() - at).Duration() < DiscoveryLimits.RefreshInterval;
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class ProviderSearch(
         var missing = GetTrusted().Where(other => !connected.Contains(other) && !(store.Find(other)?.Record.LiveUntil > now)).ToList();
         lock (_gate)
         {
-            _trustedReads = _trustedReads.Where(read => now - read.Value < DiscoveryLimits.FollowInterval).ToDictionary();
+            _trustedReads = _trustedReads.Where(read => (now - read.Value).Duration() < DiscoveryLimits.FollowInterval).ToDictionary();
             missing = [.. missing.Where(other => !_trustedReads.ContainsKey(other)).Take(DiscoveryLimits.MaxTrustedReads - _trustedReads.Count)];
             missing.ForEach(other => _trustedReads[other] = now);
         }
@@ -176,7 +176,7 @@ internal sealed class ProviderSearch(
         // A posting for a term that the cached record lacks shows that the provider has changed.
         bool IsCurrent(CachedCapabilities known, IEnumerable<IndexKey> matched) =>
             known.Record.LiveUntil > peer.Time.GetUtcNow()
-            && (peer.Time.GetUtcNow() - known.ReceivedAt < DiscoveryLimits.RefreshInterval || isFollowed(known.Record.Peer))
+            && ((peer.Time.GetUtcNow() - known.ReceivedAt).Duration() < DiscoveryLimits.RefreshInterval || isFollowed(known.Record.Peer))
             && !matched.Except(DiscoveryTerms.ForProvider(known.Record.Tools, known.Record.Described)).Any();
     }
 }

@@ -1,0 +1,51 @@
+namespace Hyperspace.Actors.Common;
+
+/// <summary>
+/// A wall clock that follows a very large step of the system clock only after the step has lasted for a while. A clock that is a year ahead for seconds would
+/// otherwise expire notes, start retention and date signed records in the future, none of which can be undone. This type is thread-safe.
+/// </summary>
+/// <param name="system">The system clock.</param>
+public sealed class SteadyClock(TimeProvider system) : TimeProvider
+{
+    /// <summary>The smallest step that is held back. Smaller steps are followed immediately, because waking from sleep looks the same.</summary>
+    public static readonly TimeSpan MinHeldStep = TimeSpan.FromDays(14);
+
+    /// <summary>The time for which a step is held back.</summary>
+    public static readonly TimeSpan HoldTime = TimeSpan.FromMinutes(2);
+
+    private readonly Lock _gate = new();
+
+    // The accepted wall time minus the monotonic time.
+    private long _offsetTicks = system.GetUtcNow().UtcTicks - system.GetElapsedTime(0).Ticks;
+    private long _heldSinceTicks;
+    private volatile bool _isHolding;
+
+    /// <inheritdoc/>
+    public override long TimestampFrequency => system.TimestampFrequency;
+
+    /// <inheritdoc/>
+    public override long GetTimestamp() => system.GetTimestamp();
+
+    /// <inheritdoc/>
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        system.CreateTimer(callback, state, dueTime, period);
+
+    /// <inheritdoc/>
+    public override DateTimeOffset GetUtcNow()
+    {
+        var (wall, monotonic) = (system.GetUtcNow(), system.GetElapsedTime(0).Ticks);
+        var offset = wall.UtcTicks - monotonic;
+        if (!_isHolding && Math.Abs(offset - Volatile.Read(ref _offsetTicks)) < TimeSpan.TicksPerSecond)
+        {
+            return wall;
+        }
+
+        lock (_gate)
+        {
+            _heldSinceTicks = _isHolding ? _heldSinceTicks : monotonic;
+            _isHolding = Math.Abs(offset - _offsetTicks) >= MinHeldStep.Ticks && monotonic - _heldSinceTicks < HoldTime.Ticks;
+            Volatile.Write(ref _offsetTicks, _isHolding ? _offsetTicks : offset);
+            return new DateTimeOffset(monotonic + _offsetTicks, TimeSpan.Zero);
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Persistence.Sqlite;
+
+/// <summary>
+/// Removes the remains of deleted rows from a SQLite file, in the background. The file's writer must set <c>secure_delete</c>, which overwrites a deleted row.
+/// That leaves the row's earlier versions in the write-ahead log, and about one row in a hundred in the unused part of a page that was split. The eraser
+/// therefore rebuilds the file and empties the log. This type is thread-safe.
+/// </summary>
+internal sealed class SqliteEraser : IDisposable
+{
+    /// <summary>The size of the largest file that is rebuilt. Writers wait during a rebuild, so only the log of a larger file is emptied.</summary>
+    public const long MaxRebuiltBytes = 64 * 1024 * 1024;
+
+    // The pause as a multiple of the last pass's duration, so that other peers' deletions cannot keep the disk busy.
+    private const int PauseFactor = 30;
+    private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(1);
+
+    private readonly string _path;
+    private readonly Timer _timer;
+    private readonly Lock _gate = new();
+    private readonly Lock _running = new();
+    private TimeSpan _delay = MinDelay;
+    private bool _isScheduled;
+    private bool _needsRebuild;
+    private bool _isDisposed;
+
+    /// <param name="path">The path of the file. Nothing is done for an in-memory database.</param>
+    public SqliteEraser(string path)
+    {
+        _path = path;
+        _timer = new Timer(_ => Run());
+    }
+
+    /// <summary>Schedules a pass. Call this method after the deletion is committed.</summary>
+    public void Request() => Schedule(needsRebuild: true);
+
+    /// <summary>Runs the scheduled pass, if any, and stops.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isDisposed = true;
+            _timer.Dispose();
+        }
+
+        Run();
+    }
+
+    private void Schedule(bool needsRebuild)
+    {
+        lock (_gate)
+        {
+            _needsRebuild |= needsRebuild;
+            if (!_isScheduled && !_isDisposed)
+            {
+                _isScheduled = true;
+                _timer.Change(_delay, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    private void Run()
+    {
+        lock (_running)
+        {
+            bool isDue,
+                needsRebuild;
+            lock (_gate)
+            {
+                (isDue, needsRebuild, _isScheduled, _needsRebuild) = (_isScheduled, _needsRebuild, false, false);
+            }
+
+            if (!isDue || !File.Exists(_path))
+            {
+                return;
+            }
+
+            var startedAt = Stopwatch.GetTimestamp();
+            var isDone = TryErase(ref needsRebuild);
+            lock (_gate)
+            {
+                var pause = isDone ? Stopwatch.GetElapsedTime(startedAt) * PauseFactor : _delay * 2;
+                _delay = TimeSpan.FromTicks(Math.Clamp(pause.Ticks, MinDelay.Ticks, MaxDelay.Ticks));
+            }
+
+            if (!isDone)
+            {
+                Schedule(needsRebuild);
+            }
+        }
+    }
+
+    private bool TryErase(ref bool needsRebuild)
+    {
+        try
+        {
+            using var file = SqliteFile.Open(_path, "PRAGMA secure_delete=ON; PRAGMA temp_store=MEMORY");
+            using var size = file.Command("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
+            if (needsRebuild && (long)size.ExecuteScalar()! <= MaxRebuiltBytes)
+            {
+                file.Execute("VACUUM");
+            }
+
+            // A long read, such as a backup, must not delay writers.
+            needsRebuild = false;
+            file.Execute("PRAGMA busy_timeout=20");
+            using var checkpoint = file.Command("PRAGMA wal_checkpoint(TRUNCATE)");
+            return checkpoint.ExecuteScalar() is 0L;
+        }
+        catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
+        {
+            // The pass is retried. The file's writer hits the same error, such as a full disk, and reports it.
+            return false;
+        }
+    }
+}
