@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Remoting;
@@ -84,7 +86,33 @@ internal static class AkkaCommand
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         PrivateFiles.CreateDirectory(data);
-        return new RemoteClientAllowlist(data);
+
+        // Only the leader reads its list, and a new leader replaces its own list with the database's copy.
+        return File.Exists(Path.Combine(data, DatabaseOptions.MarkerFileName)) && !IsLeaderRunning(data)
+            ? throw new CommandException(
+                $"The peer's leader process is not running on {data}, and only the leader has the current access list. Nothing was changed. "
+                    + "Run the command on the leader's data directory. Find the leader with 'hyperspace cluster status', or start the peer."
+            )
+            : new RemoteClientAllowlist(data);
+    }
+
+    private static bool IsLeaderRunning(string data)
+    {
+        if (File.Exists(Path.Combine(data, ApiPort.StandbyFileName)) || !File.Exists(Path.Combine(data, PeerLocation.UrlFileName)))
+        {
+            return false;
+        }
+
+        // A killed process leaves its URL file behind.
+        try
+        {
+            DataDirectoryLock.Acquire(data).Dispose();
+            return false;
+        }
+        catch (CommandException)
+        {
+            return true;
+        }
     }
 
     private static void PrintResult(ParseResult parsed, string name, string message)
