@@ -36,21 +36,29 @@ public static partial class IdentityStore
         | UnixFileMode.OtherWrite
         | UnixFileMode.OtherExecute;
 
+    // Files that a peer creates only after both keys.
+    private static readonly string[] FilesAfterKeys = [BindingFile, "memory.db"];
+
     /// <summary>Declares the identity files as part of the peer's persistent data.</summary>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(KeyFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey),
+            new DataFile(KeyFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey) { DescribeLoss = DescribeLoss },
             new DataFile(WalletFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey),
             new DataFile(BindingFile, DataFileUses.Backup | DataFileUses.Export)
         );
 
     /// <summary>
-    /// Loads the identity and creates any missing files. Each file is created atomically. If two processes start concurrently, both use the files that were
+    /// Loads the identity, or creates it for a new peer. Each file is created atomically. If two processes start concurrently, both use the files that were
     /// written first. A new directory gets mode 0700, and an existing directory keeps its mode. A key file is rejected if other users can access it.
     /// </summary>
-    /// <exception cref="IdentityStoreException">A file is corrupt, is accessible to other users, or does not match the other files.</exception>
+    /// <exception cref="IdentityStoreException">A file is lost or corrupt, is accessible to other users, or does not match the other files.</exception>
     public static PeerIdentity LoadOrCreate(string dataDirectory, TimeProvider time)
     {
+        if (DescribeLoss(dataDirectory) is { } loss)
+        {
+            throw new IdentityStoreException(loss);
+        }
+
         CreateDirectory(dataDirectory);
         var keys = LoadKey(
             Path.Combine(dataDirectory, KeyFile),
@@ -74,6 +82,14 @@ public static partial class IdentityStore
     /// <summary>Returns whether a data directory contains an identity.</summary>
     public static bool Exists(string dataDirectory) => File.Exists(Path.Combine(dataDirectory, KeyFile));
 
+    // The other files are checked first, because a concurrent start may be creating the keys.
+    private static string? DescribeLoss(string directory) =>
+        FilesAfterKeys.Any(name => File.Exists(Path.Combine(directory, name)))
+        && ((string[])[KeyFile, WalletFile]).FirstOrDefault(name => !File.Exists(Path.Combine(directory, name))) is { } missing
+            ? $"{directory} contains a peer's data, but {missing} is missing. Restore the file from a backup. "
+                + "Without this key, the peer's identity or funds are lost. To start as a new peer, specify another directory with --data."
+            : null;
+
     private static T LoadKey<T>(string path, string prefix, Func<byte[], T> read, Func<byte[]> generate)
     {
         if (!File.Exists(path))
@@ -94,7 +110,7 @@ public static partial class IdentityStore
         {
             throw new IdentityStoreException(
                 $"The key file {path} is corrupt. Restore it from a backup. Without this key, the peer's identity and funds are lost. "
-                    + $"To start as a new peer, move this file and {BindingFile} out of the data directory. Details: {e.Message}",
+                    + $"To start as a new peer, specify another directory with --data. Details: {e.Message}",
                 e
             );
         }

@@ -13,6 +13,7 @@ public static class MemoryStores
             new DataFile(NoteEncryption.FileName, DataFileUses.Backup | DataFileUses.Export)
             {
                 EnsureCreated = directory => NoteEncryption.LoadOrCreate(directory).Dispose(),
+                DescribeLoss = NoteEncryption.DescribeLoss,
             }
         );
 }

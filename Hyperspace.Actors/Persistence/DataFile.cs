@@ -61,6 +61,12 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     public Action<string>? EnsureCreated { get; init; }
 
     /// <summary>
+    /// A function that returns an error message with a remedy if the key file is missing from a data directory whose data depends on it, or null otherwise.
+    /// The key's owner refuses to create a new key in that case, and the <c>doctor</c> command reports the message.
+    /// </summary>
+    public Func<string, string?>? DescribeLoss { get; init; }
+
+    /// <summary>
     /// The file's current schema version. Different builds of Hyperspace compare these versions to check that they are compatible. A value of 0 excludes the
     /// file from that check. A build must also be able to read all earlier versions of the file.
     /// </summary>

@@ -310,7 +310,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddSingleton<PeerActors>(s => new PeerActors(s.GetRequiredService<IReadOnlyActorRegistry>()));
         builder.Services.AddSingleton<NetworkMonitor>();
         builder.Services.AddSingleton<StorageReport>();
-        builder.Services.AddSingleton<PeerDiagnosis>();
+        builder.Services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();
         builder.Services.AddSingleton<NodeMethods>();
         builder.Services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
         builder.Services.AddSingleton<AkkaRemoteServer>();

@@ -81,6 +81,20 @@ public sealed class IdentityStoreTests : IDisposable
         Assert.Contains("is not a valid binding", error.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("identity.key")]
+    [InlineData("wallet.key")]
+    [InlineData("identity.key", "wallet.key", "identity.binding")]
+    public void Missing_key_beside_existing_data_is_not_replaced(params string[] lost)
+    {
+        IdentityStore.LoadOrCreate(Data, _time);
+        File.WriteAllBytes(Path.Combine(Data, Actors.Memory.Records.NoteStore.FileName), []);
+        Array.ForEach(lost, name => File.Delete(Path.Combine(Data, name)));
+        var error = Assert.Throws<IdentityStoreException>(() => IdentityStore.LoadOrCreate(Data, _time));
+        Assert.Contains($"{lost[0]} is missing. Restore the file from a backup.", error.Message, StringComparison.Ordinal);
+        Assert.False(File.Exists(Path.Combine(Data, lost[0])));
+    }
+
     [Fact]
     public void Corrupt_binding_is_rejected_and_a_missing_binding_is_recreated()
     {

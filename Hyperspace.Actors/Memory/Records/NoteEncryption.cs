@@ -30,11 +30,16 @@ internal sealed class NoteEncryption : IDisposable
     /// <summary>The key, as 64 hex digits.</summary>
     public string ExportedKey => Convert.ToHexStringLower(_secret.Bytes);
 
-    /// <summary>Loads the key from a data directory, or creates a new key if the file does not exist.</summary>
-    /// <exception cref="InvalidDataException">The file does not contain a valid key.</exception>
+    /// <summary>Loads the key from a data directory, or creates a new key if there is neither a key nor a private note.</summary>
+    /// <exception cref="InvalidDataException">The key is lost, or the file does not contain a valid key.</exception>
     public static NoteEncryption LoadOrCreate(string directory)
     {
         var path = Path.Combine(directory, FileName);
+        if (DescribeLoss(directory) is { } loss)
+        {
+            throw new InvalidDataException(loss);
+        }
+
         if (!File.Exists(path))
         {
             Directory.CreateDirectory(directory);
@@ -48,6 +53,13 @@ internal sealed class NoteEncryption : IDisposable
                     + $"Restore the file from a backup, because private notes cannot be decrypted without it."
             );
     }
+
+    /// <summary>Returns an error message if a data directory has private notes but no key, or null otherwise.</summary>
+    public static string? DescribeLoss(string directory) =>
+        !File.Exists(Path.Combine(directory, FileName)) && NoteStore.HasPrivateNotes(directory)
+            ? $"{directory} contains private notes, but their key file {FileName} is missing. Restore the file from a backup, or write the output of "
+                + "'hyperspace memory export --key' to it. To start without the private notes, write 64 random hex digits to the file."
+            : null;
 
     /// <summary>Parses an exported key. Returns null if the key is invalid.</summary>
     public static byte[]? ParseKey(string exported) =>

@@ -2,6 +2,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Host.Api.Health;
@@ -68,9 +69,13 @@ internal static class DirectoryFindings
             return Findings.Broken(
                 "keys",
                 $"{directory} contains {present[0]}, but {keys.Except(present).First()} is missing.",
-                "Restore the missing key from a backup before you start the peer. "
-                    + "Otherwise the peer generates a new key, and the identity or funds tied to the old key are lost."
+                "Restore the missing key from a backup. Without it, the identity or funds tied to the key are lost."
             );
+        }
+
+        if (CheckLostKeys(directory, stores) is { } lost)
+        {
+            return lost;
         }
 
         try
@@ -83,6 +88,32 @@ internal static class DirectoryFindings
             return Findings.FromMessage("keys", e.Message, "Restore the file from a backup.");
         }
     }
+
+    /// <summary>Returns a finding if a key file is missing although the directory's data depends on it, or null otherwise.</summary>
+    public static Finding? CheckLostKeys(string directory, StoreManifest stores)
+    {
+        try
+        {
+            return stores.Files.Select(file => file.DescribeLoss?.Invoke(directory)).FirstOrDefault(loss => loss is not null) is { } message
+                ? Findings.FromMessage("keys", message, "Restore the file from a backup.")
+                : null;
+        }
+        catch (Exception e) when (e is SqliteException or CommandException or IOException or UnauthorizedAccessException)
+        {
+            return Findings.Broken("keys", $"A key file is missing, and its data cannot be read: {e.Message}", "Restore the data directory from a backup.");
+        }
+    }
+
+    /// <summary>Returns a finding if private notes were encrypted with another key, or null otherwise.</summary>
+    public static Finding? CheckUnreadableNotes(int count) =>
+        count == 0
+            ? null
+            : Findings.Warning(
+                "keys",
+                $"memory.key cannot decrypt {count} of this peer's private notes, so they are hidden.",
+                "Run 'hyperspace memory restore --key KEY' with their key. If the key is lost, export the other notes, "
+                    + "run 'hyperspace memory forget --all' and import them again."
+            );
 
     /// <summary>
     /// Checks the integrity of the databases that a backup would include, starting with the journals. Returns a diagnostic finding for each corrupt database.

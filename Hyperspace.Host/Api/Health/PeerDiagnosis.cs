@@ -1,7 +1,9 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -20,6 +22,7 @@ internal sealed class PeerDiagnosis(
     PeerActors actors,
     PeerHealth health,
     StorageReport storage,
+    StoreManifest stores,
     FreeSpaceProvider freeSpace
 )
 {
@@ -35,11 +38,12 @@ internal sealed class PeerDiagnosis(
         var parts = health.CheckAsync();
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
+        var notes = CheckNotesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options, identity.Wallet.Address, cancellationToken);
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
-        string[] alwaysChecked = ["parts", "disk", "permission", "mcp"];
+        string[] alwaysChecked = ["parts", "disk", "permission", "mcp", "keys"];
         var (disk, retention) = await report;
         var diagnosis = Findings.ToDiagnosis(
             [
@@ -53,6 +57,8 @@ internal sealed class PeerDiagnosis(
             [
                 DirectoryFindings.CheckDisk(options.DataDirectory, freeSpace(options.DataDirectory)),
                 DirectoryFindings.CheckWritable(options.DataDirectory),
+                DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
+                await notes,
                 .. failing.Select(component => ToFinding(component, isJournalDown)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
@@ -114,6 +120,20 @@ internal sealed class PeerDiagnosis(
                     + "The peer then recovers automatically."
             )
             : Findings.Broken("parts", problem, "Check the log with 'hyperspace logs'. If the problem lasts more than a minute, restart the peer.");
+    }
+
+    private async Task<Finding?> CheckNotesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), McpCheckTimeout, cancellationToken);
+            return DirectoryFindings.CheckUnreadableNotes(status.UnreadableNotes);
+        }
+        catch (JsonRpcException)
+        {
+            // The check of the components reports that the memory is not responding.
+            return null;
+        }
     }
 
     private async Task<IEnumerable<Finding>> CheckMcpServersAsync(CancellationToken cancellationToken)

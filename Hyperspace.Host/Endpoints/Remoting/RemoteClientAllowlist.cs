@@ -27,15 +27,21 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
             new DataFile(CertificateFile, DataFileUses.Backup | DataFileUses.Export)
             {
                 EnsureCreated = directory => new RemoteClientAllowlist(directory).LoadOrCreateLocalCertificate().Dispose(),
+                DescribeLoss = directory => new RemoteClientAllowlist(directory).DescribeLoss(),
             },
             new DataFile(ClientsFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.Failover)
         );
 
     /// <summary>Loads the peer's certificate, or creates it if it does not exist.</summary>
-    /// <exception cref="CommandException">The certificate file is corrupt or cannot be read or written.</exception>
+    /// <exception cref="CommandException">The certificate file is lost or corrupt, or cannot be read or written.</exception>
     public X509Certificate2 LoadOrCreateLocalCertificate()
     {
         var path = Path.Combine(dataDirectory, CertificateFile);
+        if (DescribeLoss() is { } loss)
+        {
+            throw new CommandException(loss);
+        }
+
         try
         {
             if (!File.Exists(path))
@@ -48,7 +54,8 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         catch (CryptographicException e)
         {
             throw new CommandException(
-                $"{path} is corrupt. Restore the file from a backup, or delete it and create new keys for all remote actor systems. Reason: {e.Message}"
+                $"{path} is corrupt. Restore the file from a backup, or delete it and {ClientsFile} and create new keys for all remote actor systems. "
+                    + $"Reason: {e.Message}"
             );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -127,4 +134,10 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
 
         PrivateFiles.Write(_clientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
     }
+
+    private string? DescribeLoss() =>
+        !File.Exists(Path.Combine(dataDirectory, CertificateFile)) && Read().Count > 0
+            ? $"{dataDirectory} lists allowed actor systems, but {CertificateFile} is missing. Restore the file from a backup, because their keys accept "
+                + $"no other certificate. Alternatively, delete {ClientsFile} and create new keys with 'hyperspace akka allow'."
+            : null;
 }
