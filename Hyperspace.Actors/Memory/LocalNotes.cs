@@ -54,6 +54,9 @@ internal sealed class LocalNotes
     /// <summary>Whether any private note can be decrypted with the current key.</summary>
     public bool HasPrivate => _private.Notes.Any(note => note.IsReadable);
 
+    /// <summary>The number of private notes that cannot be decrypted with the current key.</summary>
+    public int UnreadableCount => _private.Notes.Count(note => !note.IsReadable);
+
     /// <summary>Whether any record is placed on other peers by vnode. Circle records are not.</summary>
     public bool HasPlacedRecords => _vnodes.Values.Any(records => records.Count > 0);
 
@@ -63,6 +66,14 @@ internal sealed class LocalNotes
     /// <summary>Returns a snapshot of the records that are placed on other peers, by vnode.</summary>
     public IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> GetPlacedRecords() =>
         _vnodes.ToDictionary(vnode => vnode.Key, vnode => (IReadOnlyList<RecordInfo>)[.. vnode.Value.Values]);
+
+    /// <summary>Returns whether a replica has records of a vnode that are not exactly this peer's records.</summary>
+    public bool DiffersFrom(int vnode, VnodeDigest replica)
+    {
+        var own = (_vnodes.GetValueOrDefault(vnode) ?? []).Values.ToLookup(record => record.Route == RecordRoute.Ring);
+        return (replica.Published != 0 && replica.Published != RecordInfo.GetFingerprint(own[true]))
+            || (replica.Unpublished != 0 && replica.Unpublished != RecordInfo.GetFingerprint(own[false]));
+    }
 
     /// <summary>Returns a note and, if it was replaced, the id of the newer note. Returns null if the note does not exist.</summary>
     public (NoteInfo Note, string? ReplacedBy)? Find(string id) =>
@@ -146,7 +157,7 @@ internal sealed class LocalNotes
             item.Sealed = UnsafeByteOperations.UnsafeWrap(_encryption.Encrypt(scope, content));
         }
 
-        var note = Seal(EnvelopeTypes.Memory, item, audience, GetSlot(scope, item.Seq), command.ExpiresAt - now);
+        var note = Seal(EnvelopeTypes.Memory, item, audience, GetSlot(scope, item.Seq), command.ExpiresAt - (command.At ?? now), command.At);
         if (command.Replaces is null)
         {
             return new MemoryDecision([note]);
@@ -189,7 +200,7 @@ internal sealed class LocalNotes
         }
 
         var session = NoteFilter.HashName(command.SessionId ?? "");
-        var scopes = Notes.Where(note => command.All || note.Session == session).GroupBy(note => note.Scope);
+        var scopes = (command.All ? _private.Notes.Concat(_shared.Notes) : Notes.Where(note => note.Session == session)).GroupBy(note => note.Scope);
 
         // A circle deletes a note only when a tombstone takes its slot, so each circle note needs its own.
         return new MemoryDecision([
@@ -253,6 +264,7 @@ internal sealed class LocalNotes
                 $"Invalid tags: expected at most {MemoryLimits.MaxTags} tags of 1 to {MemoryLimits.MaxNameLength} characters each."
             ),
             { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
+            { At: { } at } when at > now || at < DateTimeOffset.UnixEpoch => new Refusal(ErrorCodes.InvalidParams, "at must be between 1970 and now."),
             { Replaces: { } old } when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is null => new Refusal(
                 ErrorCodes.NotFound,
                 "Invalid value for 'replaces': expected the id of one of this peer's notes. Call memory.list to list them."
@@ -271,11 +283,12 @@ internal sealed class LocalNotes
     }
 
     // The slot and the lifetime apply only to circle records. A private note travels in a public envelope, because its content is encrypted.
-    private MemoryRecord Seal(string type, IMessage payload, Audience audience, string slot, TimeSpan? lifetime = null)
+    private MemoryRecord Seal(string type, IMessage payload, Audience audience, string slot, TimeSpan? lifetime = null, DateTimeOffset? at = null)
     {
+        var time = at is { } written ? new HybridTime((ulong)written.ToUnixTimeMilliseconds(), 0) : _clock.Next();
         var envelope = audience.CircleId is null
-            ? SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), _clock.Next())
-            : SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), _clock.Next(), lifetime, audience, slot);
+            ? SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), time)
+            : SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), time, lifetime, audience, slot);
         return MemoryRecord.Read(envelope, out var reason) ?? throw new InvalidOperationException("A locally created record failed validation: " + reason);
     }
 

@@ -23,6 +23,9 @@ namespace Hyperspace.Client.Api;
 /// <param name="Folder">
 /// The absolute path of the agent's working directory, which selects the default circle and names the note's project. A public note has no project.
 /// </param>
+/// <param name="At">
+/// The time at which the note was written, to import a note from memory.export. A note with the same time, session and content is not stored again.
+/// </param>
 [Method("memory.store")]
 public sealed record MemoryStore(
     [MaxLength(1024 * 1024)] JsonElement Content,
@@ -33,7 +36,8 @@ public sealed record MemoryStore(
     [MaxLength(67)] string? Replaces = null,
     [MaxLength(64)] string? Audience = null,
     bool Preview = false,
-    [MaxLength(4096)] string? Folder = null
+    [MaxLength(4096)] string? Folder = null,
+    DateTimeOffset? At = null
 ) : IRequest<StoredMemory>;
 
 /// <summary>Searches notes by content and returns the best matches first. A replaced note follows its replacement.</summary>
@@ -103,7 +107,7 @@ public sealed record MemoryGetStatus : IRequest<MemoryState>;
 /// <param name="PublicCopies">The number of strangers that have accepted the note. A stranger may delete it at any time.</param>
 /// <param name="Audience">The peers that can read the note: "private", "public" or a circle's name.</param>
 /// <param name="Refusal">The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it.</param>
-/// <param name="Notice">Explains how to share a note that stayed private because there is no default circle.</param>
+/// <param name="Notice">Explains how to share a note that stayed private because there is no default circle, or that an imported note exists.</param>
 /// <param name="Preview">The data that would leave this peer, if a preview was requested.</param>
 public sealed record StoredMemory(
     string Id,

@@ -17,6 +17,7 @@ public static class MemoryCommands
     /// <param name="ExpiresAt">The time at which the note is deleted, or null if it does not expire.</param>
     /// <param name="Replaces">The ID of an older note of this peer that this note supersedes.</param>
     /// <param name="Project">The name of the repository that the note is about, or null if it is unknown.</param>
+    /// <param name="At">The time at which an imported note was written. A note with the same time, session and content is not stored again.</param>
     public sealed record Store(
         string SessionId,
         string Content,
@@ -24,7 +25,8 @@ public static class MemoryCommands
         IReadOnlyList<string>? Tags = null,
         DateTimeOffset? ExpiresAt = null,
         string? Replaces = null,
-        string? Project = null
+        string? Project = null,
+        DateTimeOffset? At = null
     );
 
     /// <summary>Validates a note like <see cref="Store"/>, but stores nothing. Replies with <see cref="MemoryPreview"/>.</summary>
@@ -116,7 +118,11 @@ public enum MemoryScopes
 /// <param name="ReplicaCount">The number of trusted peers that have written the note to disk, including this peer.</param>
 /// <param name="PublicReplicaCount">The number of strangers that claim to have written the note to disk.</param>
 /// <param name="Refusal">The reason that the note has too few replicas, or null if no peer rejected it.</param>
-public sealed record MemoryStored(string Id, int ReplicaCount, int PublicReplicaCount, string? Refusal = null);
+public sealed record MemoryStored(string Id, int ReplicaCount, int PublicReplicaCount, string? Refusal = null)
+{
+    /// <summary>Whether the imported note already existed, so that nothing was stored. Its other replicas are then not counted.</summary>
+    public bool IsDuplicate { get; init; }
+}
 
 /// <summary>The content of a note as its audience would read it, after redaction.</summary>
 public sealed record MemoryPreview(string Content);
@@ -200,4 +206,5 @@ public sealed record MemoryKey(string Key)
 /// <param name="StoredRecords">The number of records that this peer stores for the network, including its own.</param>
 /// <param name="Vnodes">The number of vnodes that this peer stores.</param>
 /// <param name="ReplicaPeers">The number of peers in this peer's ring.</param>
-public sealed record MemoryStatus(int LocalNotes, int StoredRecords, int Vnodes, int ReplicaPeers);
+/// <param name="UnreadableNotes">The number of this peer's private notes that were encrypted with another key.</param>
+public sealed record MemoryStatus(int LocalNotes, int StoredRecords, int Vnodes, int ReplicaPeers, int UnreadableNotes);

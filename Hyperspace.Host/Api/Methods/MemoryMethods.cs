@@ -15,6 +15,8 @@ internal static class MemoryMethods
         "The note is private, because no default circle is set. To share notes, create a circle with circle.create or join one with circle.join, "
         + "or pass an audience.";
 
+    private const string DuplicateNotice = "The note already exists, so nothing was stored.";
+
     // Each unresponsive replica adds a wait of a few seconds.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
@@ -111,7 +113,16 @@ internal static class MemoryMethods
         var (name, notice) = (directory.GetAudienceName(audience), request.Shared && request.Audience is null && audience.IsPrivate ? NoCircleNotice : null);
         var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
         var project = audience.IsPublic ? null : ProjectNames.Find(request.Folder);
-        var command = new MemoryCommands.Store(request.SessionId ?? "", content, audience, request.Tags, request.ExpiresAt, request.Replaces, project);
+        var command = new MemoryCommands.Store(
+            request.SessionId ?? "",
+            content,
+            audience,
+            request.Tags,
+            request.ExpiresAt,
+            request.Replaces,
+            project,
+            request.At
+        );
         if (request.Preview)
         {
             var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command), Timeout, ct);
@@ -120,7 +131,14 @@ internal static class MemoryMethods
         }
 
         var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct);
-        return new Dto.StoredMemory(stored.Id, stored.ReplicaCount, stored.PublicReplicaCount, name, stored.Refusal, notice);
+        return new Dto.StoredMemory(
+            stored.Id,
+            stored.ReplicaCount,
+            stored.PublicReplicaCount,
+            name,
+            stored.Refusal,
+            stored.IsDuplicate ? DuplicateNotice : notice
+        );
     }
 
     private static string DescribeRecipients(IPeerDirectory directory, Audience audience) =>

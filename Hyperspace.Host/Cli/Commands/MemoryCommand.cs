@@ -9,7 +9,17 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class MemoryCommand
 {
     public static Command Create() =>
-        new("memory", "Store and search notes in the network's distributed memory.") { Store(), Recall(), List(), Forget(), Export(), Restore(), Status() };
+        new("memory", "Store and search notes in the network's distributed memory.")
+        {
+            Store(),
+            Recall(),
+            List(),
+            Forget(),
+            Export(),
+            MemoryImportCommand.Create(),
+            Restore(),
+            Status(),
+        };
 
     private static Command Store()
     {

@@ -72,6 +72,7 @@ internal static class CommandExamples
         "memory forget NOTE_ID",
         "memory forget --all --yes",
         "memory export > notes.jsonl",
+        "memory import notes.jsonl",
         "memory restore",
         "memory status",
         "learn import --limit 5",

@@ -1,0 +1,125 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace memory import</c> command, which stores the notes that <c>hyperspace memory export</c> printed.</summary>
+internal static class MemoryImportCommand
+{
+    private static readonly JsonSerializerOptions LineFormat = new(JsonSerializerDefaults.Web)
+    {
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    public static Command Create()
+    {
+        var file = new Argument<string>("FILE") { Description = "The output of 'hyperspace memory export'. Use - to read from standard input." };
+        var keepAudience = new Option<bool>("--keep-audience") { Description = "Share each note with its original audience (default: all notes are private)." };
+        return new Command("import", "Import exported notes. Notes that already exist are skipped.") { file, keepAudience }.WithApiCall(
+            async (parsed, client, ct) => await ImportAsync(client, await ReadAsync(parsed.GetValue(file)!, ct), parsed.GetValue(keepAudience), ct),
+            Print.Fields
+        );
+    }
+
+    /// <summary>Reads all notes, oldest first, so that an invalid line is found before anything is stored.</summary>
+    private static async Task<List<(int Line, ExportedNote Note)>> ReadAsync(string path, CancellationToken cancellationToken)
+    {
+        var (notes, number) = (new List<(int Line, ExportedNote Note)>(), 0);
+        try
+        {
+            using var reader = path == "-" ? new StreamReader(Console.OpenStandardInput()) : new StreamReader(path);
+            while (await reader.ReadLineAsync(cancellationToken) is { } line)
+            {
+                number++;
+                if (!string.IsNullOrWhiteSpace(line))
+                {
+                    // With --json, the export is one array.
+                    var parsed = JsonSerializer.Deserialize<ExportedNote?[]>(line.TrimStart().StartsWith('[') ? line : $"[{line}]", LineFormat)!;
+                    notes.AddRange(parsed.Select(note => (number, note ?? throw new JsonException())));
+                }
+            }
+        }
+        catch (JsonException)
+        {
+            throw new CommandException(
+                $"Invalid note in line {number}: expected JSON with 'content' and 'at', as printed by 'hyperspace memory export'. Nothing was imported."
+            );
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CommandException($"Cannot read the notes: {e.Message}");
+        }
+
+        // The export is newest first, and the order of a session's notes affects searches.
+        notes.Reverse();
+        return [.. notes.OrderBy(entry => entry.Note.At)];
+    }
+
+    private static async Task<JsonNode?> ImportAsync(ApiClient client, List<(int Line, ExportedNote Note)> notes, bool keepsAudience, CancellationToken ct)
+    {
+        // Notes get new IDs. This maps the exported ID of a replacement to the new ID of the note that it replaces.
+        var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
+        var (imported, existing, expired) = (0, 0, 0);
+        foreach (var (line, note) in notes)
+        {
+            if (note.ExpiresAt <= TimeProvider.System.GetUtcNow())
+            {
+                expired++;
+                continue;
+            }
+
+            var request = new JsonObject
+            {
+                ["content"] = note.Content,
+                ["at"] = note.At,
+                ["sessionId"] = note.SessionId,
+                ["tags"] = JsonSerializer.SerializeToNode(note.Tags),
+                ["expiresAt"] = note.ExpiresAt,
+                ["audience"] = keepsAudience ? note.Audience : "private",
+                ["replaces"] = replaced.GetValueOrDefault(note.Id),
+            };
+            JsonNode stored;
+            try
+            {
+                stored = (await client.CallAsync("memory.store", request, ct))!;
+            }
+            catch (CommandException e)
+            {
+                throw new CommandException(
+                    $"Cannot import the note in line {line}: {e.Message} {imported} notes were imported. They are skipped when you run the command again.",
+                    e.Code
+                );
+            }
+
+            // With an explicit audience, the only notice is that the note already exists.
+            _ = stored["notice"] is null ? imported++ : existing++;
+            if (note.ReplacedBy is { } replacement)
+            {
+                replaced[replacement] = stored["id"]!.GetValue<string>();
+            }
+        }
+
+        return new JsonObject
+        {
+            ["imported"] = imported,
+            ["existing"] = existing,
+            ["expired"] = expired,
+        };
+    }
+
+    private sealed record ExportedNote(
+        string Content,
+        DateTimeOffset At,
+        string Id = "",
+        string Audience = "private",
+        string? SessionId = null,
+        IReadOnlyList<string>? Tags = null,
+        string? ReplacedBy = null,
+        DateTimeOffset? ExpiresAt = null
+    );
+}

@@ -1,0 +1,88 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
+using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.CommandLine;
+
+namespace Hyperspace.Tests.Memory;
+
+/// <summary>Tests the import of exported notes, and the loss of their key.</summary>
+public sealed class NoteRecoveryTests
+{
+    [Fact]
+    public async Task Exported_notes_are_imported_once_with_their_times_tags_and_replacements()
+    {
+        await using var source = await CirclePeer.StartAsync("source");
+        await using var target = await CirclePeer.StartAsync("target");
+        var expiresAt = DateTimeOffset.UtcNow.AddDays(1);
+        var old = await source.CallAsync(
+            "memory.store",
+            new
+            {
+                content = "Port 80.",
+                sessionId = "s",
+                tags = (string[])["net"],
+                at = "2020-01-02T03:04:05Z",
+            }
+        );
+        await source.CallAsync(
+            "memory.store",
+            new
+            {
+                content = "Port 443.\nÜber TLS.",
+                replaces = (string)old["id"]!,
+                audience = "public",
+                expiresAt,
+            }
+        );
+        var exported = (await source.CallAsync("memory.export"))["notes"]!.AsArray();
+        var file = Path.Combine(source.DataDirectory, "notes.jsonl");
+        string[] lines =
+        [
+            .. exported.Select(note => note!.ToJsonString()),
+            """{"content":"Gone.","at":"2020-01-01T00:00:00Z","expiresAt":"2021-01-01T00:00:00Z"}""",
+        ];
+
+        await File.WriteAllLinesAsync(file, [.. lines, """{"text":"Not a note."}"""]);
+        var refused = await ImportAsync();
+        Assert.Contains("Invalid note in line 4", refused.Output, StringComparison.Ordinal);
+        Assert.Empty((await target.CallAsync("memory.list")).AsArray());
+
+        await File.WriteAllLinesAsync(file, [.. lines, lines[0]]);
+        Assert.Equal("""{"imported":2,"existing":1,"expired":1}""", JsonNode.Parse((await ImportAsync()).Output)!.ToJsonString());
+        var imported = (await target.CallAsync("memory.list")).AsArray();
+        Assert.Equal(exported.Select(Describe), imported.Select(Describe));
+        Assert.Equal((string?)imported[0]!["id"], (string?)imported[1]!["replacedBy"]);
+        Assert.All(imported, note => Assert.Equal("private", (string?)note!["audience"]));
+
+        Task<CliResult> ImportAsync() => Cli.RunAsync(null, "memory", "import", file, "--json", "--data", target.DataDirectory);
+        static string Describe(JsonNode? note) => $"{note!["content"]} {note["at"]} {note["sessionId"]} {note["tags"]} {note["expiresAt"]}";
+    }
+
+    [Fact]
+    public async Task Missing_memory_key_is_not_replaced_and_doctor_names_a_missing_or_wrong_key()
+    {
+        await using var peer = await CirclePeer.StartAsync("peer");
+        await peer.CallAsync("memory.store", new { content = "The cellar key hangs behind the clock." });
+        var path = Path.Combine(peer.DataDirectory, "memory.key");
+        var key = await File.ReadAllTextAsync(path);
+        File.Delete(path);
+        Assert.EndsWith("memory.key is missing.", await DiagnoseKeysAsync(), StringComparison.Ordinal);
+        await peer.StopAsync();
+
+        var refused = await Assert.ThrowsAsync<CommandException>(peer.StartAsync);
+        Assert.Contains("memory.key is missing. Restore the file from a backup", refused.Message, StringComparison.Ordinal);
+        Assert.EndsWith("memory.key is missing.", DirectoryFindings.CheckKeys(peer.DataDirectory, PeerStores.All)?.Problem, StringComparison.Ordinal);
+        Assert.False(File.Exists(path));
+
+        await File.WriteAllTextAsync(path, new string('7', 64));
+        await peer.StartAsync();
+        Assert.StartsWith("memory.key cannot decrypt 1 of", await DiagnoseKeysAsync(), StringComparison.Ordinal);
+        Assert.Equal(1, (int)(await peer.CallAsync("memory.restore", new { key }))["restored"]!);
+        Assert.Null(await DiagnoseKeysAsync());
+
+        async Task<string?> DiagnoseKeysAsync() =>
+            (string?)(await peer.CallAsync("node.diagnose"))["findings"]!.AsArray().SingleOrDefault(finding => (string?)finding!["part"] == "keys")?["problem"];
+    }
+}
