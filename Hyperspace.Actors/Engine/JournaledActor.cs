@@ -39,9 +39,9 @@ internal abstract class JournaledActor : PersistentActor
             Log.Warning(failed.Cause, "Failed to save a snapshot of {0}. Its events are persisted, but recovery will take longer.", PersistenceId);
             OnSnapshotFinished();
         });
-        Command<DeleteMessagesSuccess>(_ => { });
+        Command<DeleteMessagesSuccess>(deleted => OnHistoryDeleted(deleted.ToSequenceNr));
         Command<DeleteMessagesFailure>(failed => Log.Warning(failed.Cause, "Failed to delete old events of {0}.", PersistenceId));
-        Command<DeleteSnapshotsSuccess>(_ => { });
+        Command<DeleteSnapshotsSuccess>(deleted => OnHistoryDeleted(deleted.Criteria.MaxSequenceNr));
         Command<DeleteSnapshotsFailure>(failed => Log.Warning(failed.Cause, "Failed to delete old snapshots of {0}.", PersistenceId));
     }
 
@@ -133,6 +133,9 @@ internal abstract class JournaledActor : PersistentActor
 
     /// <summary>Called after a snapshot was saved or could not be saved.</summary>
     protected virtual void OnSnapshotFinished() { }
+
+    /// <summary>Called after the events, and again after the snapshots, up to a sequence number were deleted.</summary>
+    protected virtual void OnHistoryDeleted(long sequenceNr) { }
 
     /// <summary>Sends <see cref="WriteFailedReply"/> to the caller that is waiting for the failed write.</summary>
     protected virtual void ReplyWriteFailed()

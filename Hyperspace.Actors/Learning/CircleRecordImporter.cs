@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning;
@@ -19,7 +21,9 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
     /// <exception cref="IOException">A record could not be stored, so the batch must be delivered again.</exception>
     public async Task ImportAsync(IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
     {
-        foreach (var group in records.Where(record => record.Author != self).GroupBy(record => (TaskType: TaskTypeRecords.FindTaskType(record), record.Type)))
+        // This peer's own retraction is new if its data was restored from an older backup.
+        var imported = records.Where(record => record.Author != self || IsRetraction(record));
+        foreach (var group in imported.GroupBy(record => (TaskType: TaskTypeRecords.FindTaskType(record), record.Type)))
         {
             if (group.Key.TaskType is not { } taskType)
             {
@@ -39,6 +43,14 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
             }
         }
     }
+
+    private static bool IsRetraction(SignedEnvelope own) =>
+        own.Type switch
+        {
+            EnvelopeTypes.PlaybookDelta => PlaybookDelta.Parser.ParseFrom(own.Payload.Span).Bullets.Any(PlaybookRules.IsRetraction),
+            EnvelopeTypes.Trajectory => !Trajectory.Parser.ParseFrom(own.Payload.Span).Retracts.IsEmpty,
+            _ => false,
+        };
 
     private async Task<bool> StoreRunsAsync(string taskType, IEnumerable<SignedEnvelope> envelopes)
     {

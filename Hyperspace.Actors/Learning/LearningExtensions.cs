@@ -73,6 +73,7 @@ public static class LearningExtensions
                     var trajectories = new TrajectoryServices(identity, resolver.GetService<HybridClock>(), time, exchange, store, bodies, access)
                     {
                         InvalidateCatalog = StartCatalogUpdater(system, registry, resolver, store).Invalidate,
+                        SharedList = resolver.GetService<ISharedListEraser>(),
                     };
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var ranker = new BulletRanker();

@@ -32,7 +32,7 @@ internal sealed partial class MemoryActor
         Receive<MemoryCommands.GetStatus>(_ =>
         {
             var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
-            Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(), held.Count, _services.Ring.Refresh().Ring.Members.Count));
+            Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(), held.Count, _services.Ring.Refresh().Ring.Members.Count, _notes.UnreadableCount));
         });
     }
 

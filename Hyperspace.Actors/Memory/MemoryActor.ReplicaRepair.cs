@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
@@ -46,6 +47,7 @@ internal sealed partial class MemoryActor
             if (neighbor.IsNewConnection && placement.Ring.Members.Concat(placement.Trusted.Members).Contains(neighbor.Peer))
             {
                 _repairs.Request();
+                _ = CatchUpAsync([neighbor.Peer]);
             }
         });
         Receive<MaintenanceDue>(_ =>
@@ -74,12 +76,12 @@ internal sealed partial class MemoryActor
 
     private void ExpireNotes(DateTimeOffset now)
     {
-        if (now >= _nextExpiry)
+        if (now.HasReached(_nextExpiry, _services.Options.CheckInterval))
         {
             _nextExpiry = now + _services.Options.CheckInterval;
             if (_notes.Expire(now) is { Removed.Count: > 0 } change)
             {
-                _services.Store.WriteAsync(change).PipeTo(ActorRefs.Nobody, failure: HandleWriteFailure);
+                WriteAsync(change).PipeTo(ActorRefs.Nobody, failure: HandleWriteFailure);
             }
         }
     }
@@ -104,6 +106,9 @@ internal sealed partial class MemoryActor
         // Repeated failures must not repeat the lookup, but each periodic check needs a new one.
         await _services.Ring.LookUpAsync(_services.Options.CheckInterval / 2, cancellationToken).ConfigureAwait(false);
         var (placement, isComplete) = (_services.Ring.Placement, true);
+
+        // Before any note is sent, so that a note that was forgotten after a backup does not reach new replicas.
+        await CatchUpAsync(GetPossibleReplicas(placement)).ConfigureAwait(false);
         foreach (var (vnode, all) in records)
         {
             var held = _services.LocalReplicas.Find(vnode);
@@ -135,12 +140,13 @@ internal sealed partial class MemoryActor
     // Readers are pointed only to a ring that has received the notes.
     private void Publish(DateTimeOffset now)
     {
-        if (!_hasUnpublishedChanges || now < _nextPublication || _repairedRing is not { } ring)
+        var interval = PublishIntervals * _services.Options.RepairInterval;
+        if (!_hasUnpublishedChanges || !now.HasReached(_nextPublication, interval) || _repairedRing is not { } ring)
         {
             return;
         }
 
-        (_hasUnpublishedChanges, _nextPublication) = (false, now + (PublishIntervals * _services.Options.RepairInterval));
+        (_hasUnpublishedChanges, _nextPublication) = (false, now + interval);
         var ids = _notes.GetNewest(NoteFilter.All, now).Where(note => note.IsPublished).Take(MemoryLimits.MaxIndexedNotes).Select(note => note.Id).ToList();
         Task.Run(() =>
             {

@@ -83,16 +83,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
     private void Ready()
     {
-        Receive<MemoryCommands.Store>(store =>
-            PersistAndReply(Decide(store), (records, _, result) =>
-                new MemoryStored(
-                    NoteId.Format(records[0].Scope.Vnode, records[0].Id),
-                    1 + result!.ReplicaCount,
-                    result.PublicReplicaCount,
-                    result.Refusal?.Message
-                )
-            )
-        );
+        Receive<MemoryCommands.Store>(OnStore);
         Receive<MemoryCommands.Preview>(preview =>
         {
             var decision = Decide(preview.Note);
@@ -102,12 +93,32 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         Receive<MemoryCommands.Forget>(forget => PersistAndReply(Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
-        Receive<MemoryCommands.Restore>(OnRestore);
-        Receive<Fetched>(OnFetched);
+        RegisterRestoreHandlers();
         RegisterQueryHandlers();
         RegisterRepairHandlers();
         Receive<WriteFailed>(failed => Restart(failed, "Failed to write the memory database file; reloading it."));
     }
+
+    private void OnStore(MemoryCommands.Store store)
+    {
+        if (FindImported(store) is { } imported)
+        {
+            Sender.Tell(new MemoryStored(imported.Id, 1, 0) { IsDuplicate = true });
+            return;
+        }
+
+        PersistAndReply(Decide(store), (records, _, result) =>
+            new MemoryStored(NoteId.Format(records[0].Scope.Vnode, records[0].Id), 1 + result!.ReplicaCount, result.PublicReplicaCount, result.Refusal?.Message)
+        );
+    }
+
+    private MemoryNote? FindImported(MemoryCommands.Store store) =>
+        store.At?.ToUnixTimeMilliseconds() is { } at
+            ? _notes
+                .Notes.Where(note => (long)note.WallMs == at)
+                .Select(note => ReadLocal(note.Id))
+                .FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId)
+            : null;
 
     private MemoryDecision Decide(MemoryCommands.Store store) =>
         ExpandId(store.Replaces, out var id) is { } refusal ? new([], refusal) : _notes.Decide(store with { Replaces = id }, _services.Time.GetUtcNow());
@@ -145,67 +156,6 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         Sender.Tell(Akka.Done.Instance);
     }
 
-    private void OnRestore(MemoryCommands.Restore restore)
-    {
-        var before = _notes.Count;
-        if (restore.Key is { } exported && exported != _services.Encryption.ExportedKey)
-        {
-            if (NoteEncryption.ParseKey(exported) is not { } key)
-            {
-                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid key: expected 64 hex digits, as returned by memory.export."));
-                return;
-            }
-
-            if (_notes.HasPrivate)
-            {
-                Sender.Tell(
-                    new Refusal(
-                        ErrorCodes.Conflict,
-                        "This peer has private notes encrypted with a different key. Importing the new key would make those notes unreadable. "
-                            + "Export and forget them first."
-                    )
-                );
-                return;
-            }
-
-            _services.Encryption.ReplaceKey(key);
-            _notes = ReadNotes();
-        }
-
-        FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
-    }
-
-    /// <summary>Retrieves this peer's own records from its neighbors, the peers that are closest to its key, and the ring that it last published.</summary>
-    private async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
-    {
-        var token = _stopping.Token;
-        await Task.WhenAll(_services.Ring.LookUpAsync(TimeSpan.Zero, token), _services.Rings.RefreshAsync([RingRecords.GetKey(_services.LocalPeerId)], token))
-            .ConfigureAwait(false);
-        var peers = GetPossibleReplicas(_services.Ring.Placement)
-            .Concat(_services.Ring.Closest)
-            .Concat(_services.Rings.Find(_services.LocalPeerId)?.Members ?? []);
-        var pages = await Task.WhenAll(peers.Distinct().Where(_services.Ring.IsUsable).Select(peer => _services.Replicas.GetAuthoredRecordsAsync(peer, token)))
-            .ConfigureAwait(false);
-        return
-        [
-            .. pages
-                .SelectMany(page => page)
-                .Select(bytes => MemoryRecord.Open(bytes, out _))
-                .OfType<MemoryRecord>()
-                .Where(record => record.Scope.Author == _services.LocalPeerId.ToString())
-                .DistinctBy(record => record.Id),
-        ];
-    }
-
-    private void OnFetched(Fetched fetched)
-    {
-        var change = _notes.Apply(fetched.Records);
-        _repairs.Request(resetBackoff: true);
-        _hasUnpublishedChanges = true;
-        var restored = new MemoriesRestored(_notes.Count - fetched.Before);
-        _services.Store.WriteAsync(change).PipeTo(Sender, Self, () => restored, HandleWriteFailure);
-    }
-
     /// <summary>Writes a command's records to the local disk, then to the replicas, and then sends the reply.</summary>
     private void PersistAndReply<TReply>(
         MemoryDecision decision,
@@ -229,13 +179,22 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         PersistAsync(decision.Records, _notes.Apply(decision.Records), reply).PipeTo(Sender, Self, failure: HandleWriteFailure);
     }
 
+    private async Task WriteAsync(MemoryChange change)
+    {
+        await _services.Store.WriteAsync(change).ConfigureAwait(false);
+        if (change.Removed.Count > 0 && _services.SharedList is { } list)
+        {
+            await Task.Run(() => list.EraseRecords(change.Removed)).ConfigureAwait(false);
+        }
+    }
+
     private async Task<TReply> PersistAsync<TReply>(
         IReadOnlyList<MemoryRecord> records,
         MemoryChange change,
         Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, TReply> reply
     )
     {
-        await _services.Store.WriteAsync(change).ConfigureAwait(false);
+        await WriteAsync(change).ConfigureAwait(false);
         FaultPoints.Hit("memory.written");
         var groups = records.GroupBy(record => (Vnode: record.Route == RecordRoute.Circle ? 0 : record.Scope.Vnode, record.Route));
         var tombstones = records.Where(record => record is ForgetRecord { Route: not RecordRoute.Circle }).ToList();
@@ -327,8 +286,6 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     }
 
     private sealed record CircleRecordsReceived(IReadOnlyList<MemoryRecord> Records);
-
-    private sealed record Fetched(IReadOnlyList<MemoryRecord> Records, int Before);
 
     /// <summary>
     /// Restarts the actor after a write failure. One failed commit can produce several failure messages. To avoid restarting repeatedly, failures that occurred

@@ -45,8 +45,8 @@ public static class MemoryExtensions
             {
                 var (options, identity) = (resolver.GetService<PeerOptions>(), resolver.GetService<PeerIdentity>());
                 var (rpc, network) = (resolver.GetService<IRpc>(), resolver.GetService<ISwitch>());
+                var (secret, stemmer) = (NoteEncryption.LoadOrCreate(options.DataDirectory), new Stemmer());
                 var store = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(NoteStore))));
-                var (stemmer, secret) = (new Stemmer(), NoteEncryption.LoadOrCreate(options.DataDirectory));
                 var (time, index, directory) = (resolver.GetService<TimeProvider>(), resolver.GetService<IIndex>(), resolver.GetService<IPeerDirectory>());
                 var hostsReplicas = options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full;
                 var services = new MemoryServices(
@@ -70,7 +70,10 @@ public static class MemoryExtensions
                     directory,
                     resolver.GetService<ICircleRecords>(),
                     Random.Shared
-                );
+                )
+                {
+                    SharedList = resolver.GetService<ISharedListEraser>(),
+                };
                 system.CloseAfterTermination(() =>
                 {
                     store.DisposeAsync().AsTask().GetAwaiter().GetResult();

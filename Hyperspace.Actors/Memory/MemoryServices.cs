@@ -60,6 +60,9 @@ internal sealed record MemoryServices(
     /// <summary>The timeout for a request to an actor or another peer.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Erases deleted notes from the list of shared data, or null if the peer has no such list.</summary>
+    public ISharedListEraser? SharedList { get; init; }
+
     /// <summary>This peer's id.</summary>
     public PeerId LocalPeerId => Identity.PeerId;
 

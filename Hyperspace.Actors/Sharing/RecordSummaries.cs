@@ -57,6 +57,9 @@ internal static class RecordSummaries
     public static string FormatAmount(ulong microUnits, string currency) =>
         string.Create(CultureInfo.InvariantCulture, $"{microUnits / (decimal)Amount.Scale:0.######} {currency}");
 
+    /// <summary>Returns the summary of a lesson, or of a vote on it.</summary>
+    public static Summary DescribeLesson(string kind, string taskType, string text) => Summary.FromContent(kind, $"{taskType}: {text}");
+
     private static Summary DescribeRun(Trajectory run, string id)
     {
         if (!run.Retracts.IsEmpty)
@@ -74,7 +77,7 @@ internal static class RecordSummaries
             .. delta.Bullets.Select(bullet =>
                 bullet.RetractedId.Length > 0
                     ? Summary.FromNames(SharedKinds.Retraction, $"Retracted lesson of {delta.TaskType}", bullet.RetractedId)
-                    : Summary.FromContent(bullet.IsVote ? SharedKinds.Vote : SharedKinds.Lesson, $"{delta.TaskType}: {bullet.Text}")
+                    : DescribeLesson(bullet.IsVote ? SharedKinds.Vote : SharedKinds.Lesson, delta.TaskType, bullet.Text)
             ),
             .. delta.Tombstones.Select(tombstone => Summary.FromNames(SharedKinds.Retraction, $"Pruned lesson of {delta.TaskType}", tombstone.BulletId)),
         ];

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Sharing;
 /// Lists the data that has left this peer. A sender only increments a counter or copies its message. Parsing, redaction and disk access happen later, in
 /// batches. This type is thread-safe.
 /// </summary>
-public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
+public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDisposable
 {
     private readonly Lock _pendingGate = new();
     private readonly Lock _storeGate = new();
@@ -58,6 +58,13 @@ public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
 
     /// <inheritdoc/>
     public void RecordSale() => Count(new Route(Medium.HttpSale, "", Recipient.ForUrl("HTTP clients")));
+
+    /// <inheritdoc/>
+    public void EraseRecords(IReadOnlyList<string> ids) => Erase(ids, []);
+
+    /// <inheritdoc/>
+    public void EraseLessons(string taskType, IReadOnlyList<string> texts) =>
+        Erase([], [.. texts.Select(text => RecordSummaries.DescribeLesson(SharedKinds.Lesson, taskType, text).Text)]);
 
     /// <summary>Writes the pending entries and closes the file.</summary>
     public void Dispose()
@@ -125,6 +132,27 @@ public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
         }
     }
 
+    private void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries)
+    {
+        lock (_storeGate)
+        {
+            if (_isDisposed)
+            {
+                return;
+            }
+
+            Flush();
+            try
+            {
+                _store.Erase(ids, summaries);
+            }
+            catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
+            {
+                LogEraseFailed(_logger, SharedLogStore.FileName, e.Message);
+            }
+        }
+    }
+
     private void Flush()
     {
         lock (_storeGate)
@@ -165,6 +193,9 @@ public sealed partial class SharedLog : IHttpTrafficLog, IDisposable
 
     [LoggerMessage(EventId = 3701, Level = LogLevel.Warning, Message = "Failed to write {File}, so 'hyperspace shared' omits {Count} messages: {Error}")]
     private static partial void LogWriteFailed(ILogger logger, string file, long count, string error);
+
+    [LoggerMessage(EventId = 3702, Level = LogLevel.Warning, Message = "Failed to erase deleted text from {File}: {Error}")]
+    private static partial void LogEraseFailed(ILogger logger, string file, string error);
 
     private record struct Counter(int Listed, long Unlisted, DateTimeOffset FirstAt, DateTimeOffset At);
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
@@ -15,6 +16,7 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
 
     private const string Schema = """
         PRAGMA cache_size = -256;
+        PRAGMA secure_delete = ON;
         PRAGMA wal_autocheckpoint = 128;
         CREATE TABLE IF NOT EXISTS entries (
           hash INTEGER NOT NULL UNIQUE, kind TEXT NOT NULL, recipient_type TEXT NOT NULL, recipient TEXT NOT NULL, id TEXT NOT NULL, summary TEXT NOT NULL,
@@ -38,6 +40,14 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
         ORDER BY last_ms DESC, rowid DESC LIMIT $limit OFFSET $offset
         """;
 
+    // The hash is replaced too, because it would confirm a guess of the text.
+    private const string EraseText = $"""
+        UPDATE entries SET summary = '(deleted)', hash = random()
+        WHERE kind IN ('{SharedKinds.Note}', '{SharedKinds.Run}', '{SharedKinds.Lesson}', '{SharedKinds.Vote}')
+          AND (id IN (SELECT value FROM json_each($ids)) OR summary IN (SELECT value FROM json_each($summaries)))
+        """;
+
+    private readonly SqliteEraser _eraser = new(path);
     private SqliteConnection? _connection;
 
     private SqliteConnection Connection => _connection ??= Open();
@@ -96,8 +106,25 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
         return entries;
     }
 
+    /// <summary>Erases the summaries of the notes, runs, lessons and votes that have one of the given IDs or summaries.</summary>
+    public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries)
+    {
+        if (_connection is not null || File.Exists(path))
+        {
+            Connection.Execute(EraseText, ("$ids", JsonSerializer.Serialize(ids)), ("$summaries", JsonSerializer.Serialize(summaries)));
+
+            // Even if no entry matched, because the log may still hold an entry that was evicted.
+            _eraser.Request();
+            Connection.TruncateLog(0);
+        }
+    }
+
     /// <inheritdoc/>
-    public void Dispose() => _connection?.Dispose();
+    public void Dispose()
+    {
+        _eraser.Dispose();
+        _connection?.Dispose();
+    }
 
     private SqliteConnection Open()
     {

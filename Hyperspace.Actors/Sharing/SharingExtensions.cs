@@ -27,6 +27,7 @@ public static class SharingExtensions
                 s.GetRequiredService<ILogger<SharedLog>>()
             ))
             .AddSingleton<IHttpTrafficLog>(s => s.GetRequiredService<SharedLog>())
+            .AddSingleton<ISharedListEraser>(s => s.GetRequiredService<SharedLog>())
             .Decorate<IRpc>((inner, log, _) => new RecordingRpc(inner, log))
             .Decorate<IPubSub>((inner, log, _) => new RecordingPubSub(inner, log))
             .Decorate<IIndex>((inner, log, s) => s.GetRequiredService<DhtIndexRouting>().IsEnabled ? new RecordingIndex(inner, log) : inner)

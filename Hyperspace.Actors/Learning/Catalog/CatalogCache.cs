@@ -25,6 +25,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
 
     private readonly string _path = Path.Combine(dataDirectory, FileName);
     private readonly Lock _gate = new();
+    private readonly SqliteEraser _eraser = new(Path.Combine(dataDirectory, FileName));
     private SqliteConnection? _connection;
 
     private SqliteConnection Connection => _connection ??= SqliteFile.Open(_path, Schema);
@@ -40,7 +41,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
             }
             catch (Exception e) when (e is InvalidProtocolBufferException || (e is SqliteException sqlite && SqliteFile.IsCorruption(sqlite)))
             {
-                Dispose();
+                Close();
                 SqliteFile.Delete(_path);
             }
         }
@@ -64,6 +65,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
             Connection.Execute($"INSERT OR REPLACE INTO task_types VALUES ($name, {Format}, $content)", ("$name", taskType), ("$content", row.ToByteArray()));
             if (erasesOldText)
             {
+                _eraser.Request();
                 Connection.TruncateLog(0);
             }
         }
@@ -81,12 +83,19 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
                     Connection.Execute("DELETE FROM task_types WHERE name = $name", ("$name", taskType));
                 }
 
+                _eraser.Request();
                 Connection.TruncateLog(0);
             }
         }
     }
 
     public void Dispose()
+    {
+        _eraser.Dispose();
+        Close();
+    }
+
+    private void Close()
     {
         lock (_gate)
         {

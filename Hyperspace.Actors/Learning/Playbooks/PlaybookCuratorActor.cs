@@ -36,7 +36,6 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
     private PlaybookCuratorState _state;
     private IReadOnlyList<StoredTrajectory>? _runs;
     private long? _runsSelectedAt;
-    private bool _hasUnsavedRetractions;
     private (PlaybookCuratorState State, Playbook Playbook)? _cachedPlaybook;
     private ReviewRules? _review;
     private long? _reviewVersion;
@@ -349,11 +348,13 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             .ToList();
         if (changes.Count > 0)
         {
+            var retracted = FindRetractedTexts(deltas.Select(change => change.Delta));
             var events = changes.ConvertAll(envelope => LearningJournal.ToEvent(envelope, ReferenceEquals(envelope, changes[^1]) ? reflected : null));
             PersistAllFor(Sender, events, Apply, () =>
             {
                 OnStateChanged();
                 SaveSnapshotIfDue();
+                EraseFromSharedList(retracted);
                 changes.ForEach(envelope => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)));
             });
         }
@@ -382,24 +383,12 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         return SignedEnvelope.Seal(keys, EnvelopeTypes.PlaybookDelta, delta.ToByteArray(), time, audience: audience, slot: slot);
     }
 
-    private void SaveSnapshotIfDue()
-    {
-        // A snapshot deletes the earlier events, which still contain the retracted text.
-        if (_pace.IsDue(_state.Envelopes.Sum(envelope => (long)envelope.Bytes.Length)) || _hasUnsavedRetractions)
-        {
-            _hasUnsavedRetractions = false;
-            SaveSnapshot(_state.ToSnapshot());
-        }
-    }
-
     private void Apply(EnvelopeKept e)
     {
         _pace.RecordEvent(e.Envelope.Length);
         var envelope = LearningJournal.OpenEnvelope(e);
         _state = _state.Add(envelope, out _);
-        _hasUnsavedRetractions |= PlaybookDelta
-            .Parser.ParseFrom(envelope.Payload.Span)
-            .Bullets.Any(bullet => bullet is { RetractedId.Length: > 0, Mark: BulletMark.None });
+        _hasUnsavedRetractions |= PlaybookDelta.Parser.ParseFrom(envelope.Payload.Span).Bullets.Any(PlaybookRules.IsRetraction);
         if (!e.Reflected.IsEmpty)
         {
             _state = _state.WithReflected(e.Reflected);

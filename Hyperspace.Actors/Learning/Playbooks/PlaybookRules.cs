@@ -76,6 +76,9 @@ public static partial class PlaybookRules
     public static string GetBulletId(string taskType, BulletCount count) =>
         count.RetractedId.Length > 0 ? count.RetractedId : ComputeBulletId(taskType, count.Section, count.Text, count.Replaces);
 
+    /// <summary>Returns whether an entry retracts its author's lesson or vote.</summary>
+    public static bool IsRetraction(BulletCount count) => count is { RetractedId.Length: > 0, Mark: BulletMark.None };
+
     /// <summary>Returns true if the string has the format of a playbook lesson's id.</summary>
     public static bool IsBulletId(string? text) => text is { Length: BulletIdLength } && text.All(char.IsAsciiHexDigitLower);
 

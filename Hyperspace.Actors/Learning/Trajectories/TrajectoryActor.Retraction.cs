@@ -22,6 +22,7 @@ internal sealed partial class TrajectoryActor
         {
             OnRunsStored([stored.Record]);
             RankNewRuns();
+            _ = Task.Run(() => _services.SharedList?.EraseRecords([stored.Record.Retracts!]));
             Context.Parent.Tell(new TrajectoryMessages.Publish(stored.Envelope));
             Complete(new Retracted([stored.Envelope.Audience]));
         });

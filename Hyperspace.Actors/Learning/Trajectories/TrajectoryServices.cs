@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Exchange;
 
@@ -23,4 +24,7 @@ internal sealed record TrajectoryServices(
 {
     /// <summary>Reports that the trusted lessons or runs of a task type have changed.</summary>
     public Action<string> InvalidateCatalog { get; init; } = _ => { };
+
+    /// <summary>Erases retracted text from the list of shared data, or null if the peer has no such list.</summary>
+    public ISharedListEraser? SharedList { get; init; }
 }

@@ -22,7 +22,9 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
     private readonly Dictionary<string, long> _taskTypes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _authors = new(StringComparer.Ordinal);
     private readonly Dictionary<(long TaskType, bool Own), Usage> _usage = [];
+    private readonly SqliteEraser _eraser;
     private SqliteTransaction? _transaction;
+    private bool _hasRetractions;
     private bool _isUsageLoaded;
     private bool _addedBodies;
     private int _newAuthors;
@@ -31,6 +33,7 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
     {
         _isStranger = isStranger;
         _file = file;
+        _eraser = new SqliteEraser(file.DataSource);
         _self = self;
         _limits = limits;
         _isTrusted = isTrusted;
@@ -87,6 +90,12 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
         }
 
         _transaction!.Commit();
+        if (_hasRetractions)
+        {
+            _hasRetractions = false;
+            _eraser.Request();
+        }
+
         ClearTransaction();
     }
 
@@ -219,6 +228,7 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
 
     public void Dispose()
     {
+        _eraser.Dispose();
         _insert.Dispose();
         _insertEnvelope.Dispose();
         _file.Dispose();
@@ -243,7 +253,9 @@ internal sealed partial class TrajectoryStoreWriter : IDisposable
             ("$id", Convert.FromHexString(id)),
             ("$author", author)
         );
-        Delete(taskType, isLocal, ReadRows(find));
+        var rows = ReadRows(find);
+        _hasRetractions |= rows.Count > 0;
+        Delete(taskType, isLocal, rows);
     }
 
     private void ClearTransaction()

@@ -76,24 +76,12 @@ internal sealed class ReplicaClient(IRpc rpc)
     }
 
     /// <summary>Asks a remote peer for all records that the local peer authored. If a call fails, returns the records received so far.</summary>
-    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> GetAuthoredRecordsAsync(PeerId peer, CancellationToken cancellationToken)
-    {
-        var (records, request, bytes) = (new List<ReadOnlyMemory<byte>>(), new MemoryOwnRequest(), 0L);
-        while (
-            bytes < MaxAuthoredBytes
-            && (await CallAsync(peer, RpcMethods.MemoryOwn, request, MemoryOwnReply.Parser, cancellationToken).ConfigureAwait(false)).Reply
-                is { Envelopes.Count: > 0 } reply
-            && (reply.Vnode, reply.Id.Span.SequenceCompareTo(request.After.Span) > 0) is var (vnode, isLater)
-            && (vnode > request.Vnode || (vnode == request.Vnode && isLater))
-        )
-        {
-            records.AddRange(reply.Envelopes.Select(envelope => envelope.Memory));
-            bytes += reply.Envelopes.Sum(envelope => (long)envelope.Length);
-            request = new MemoryOwnRequest { Vnode = reply.Vnode, After = reply.Id };
-        }
+    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> GetAuthoredRecordsAsync(PeerId peer, CancellationToken cancellationToken) =>
+        (await ReadAuthoredAsync(peer, [.. Enumerable.Range(0, MemoryLimits.VnodeCount)], cancellationToken).ConfigureAwait(false)).Records;
 
-        return records;
-    }
+    /// <summary>Returns at least this peer's records that a peer stores in the given vnodes, which must be sorted. Returns null if a call fails.</summary>
+    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>?> GetAuthoredRecordsAsync(PeerId peer, List<int> vnodes, CancellationToken cancellationToken) =>
+        await ReadAuthoredAsync(peer, vnodes, cancellationToken).ConfigureAwait(false) is (var records, false) ? records : null;
 
     /// <summary>Returns the fingerprints of the records that a peer stores for an author, by vnode. Returns null if the call fails.</summary>
     public async Task<IReadOnlyDictionary<int, VnodeDigest>?> GetDigestsAsync(PeerId peer, PeerId author, CancellationToken cancellationToken)
@@ -101,6 +89,30 @@ internal sealed class ReplicaClient(IRpc rpc)
         var request = new MemoryDigestRequest { Author = author.ToString() };
         var (reply, _) = await CallAsync(peer, RpcMethods.MemoryDigest, request, MemoryDigestReply.Parser, cancellationToken).ConfigureAwait(false);
         return reply?.Vnodes.Take(MemoryLimits.VnodeCount).DistinctBy(digest => digest.Number).ToDictionary(digest => (int)digest.Number);
+    }
+
+    private async Task<(List<ReadOnlyMemory<byte>> Records, bool HasFailed)> ReadAuthoredAsync(PeerId peer, List<int> vnodes, CancellationToken token)
+    {
+        var (records, request, bytes) = (new List<ReadOnlyMemory<byte>>(), new MemoryOwnRequest(), 0L);
+        while (bytes < MaxAuthoredBytes && vnodes.FindIndex(vnode => vnode >= request.Vnode) is >= 0 and var next)
+        {
+            request = vnodes[next] == request.Vnode ? request : new MemoryOwnRequest { Vnode = (uint)vnodes[next] };
+            var (reply, _) = await CallAsync(peer, RpcMethods.MemoryOwn, request, MemoryOwnReply.Parser, token).ConfigureAwait(false);
+            if (
+                reply is not { Envelopes.Count: > 0 }
+                || reply.Vnode < request.Vnode
+                || (reply.Vnode == request.Vnode && reply.Id.Span.SequenceCompareTo(request.After.Span) <= 0)
+            )
+            {
+                return (records, reply is null);
+            }
+
+            records.AddRange(reply.Envelopes.Select(envelope => envelope.Memory));
+            bytes += reply.Envelopes.Sum(envelope => (long)envelope.Length);
+            request = new MemoryOwnRequest { Vnode = reply.Vnode, After = reply.Id };
+        }
+
+        return (records, false);
     }
 
     /// <summary>Splits records into batches that each fit in one call.</summary>

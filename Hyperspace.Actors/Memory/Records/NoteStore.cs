@@ -24,13 +24,16 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     private const int MaxWritesPerCommit = 512;
     private const int MaxPageBytes = 256 * 1024;
 
+    // PostgreSQL identifies a grant by its rowid, which VACUUM preserves only in a table with an index.
     private const string Schema = """
         PRAGMA synchronous=FULL;
+        PRAGMA secure_delete=ON;
         CREATE TABLE IF NOT EXISTS records (
           vnode INTEGER NOT NULL, id BLOB NOT NULL, author TEXT NOT NULL, bytes BLOB NOT NULL,
           PRIMARY KEY (vnode, id)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS grants (author TEXT NOT NULL, bytes INTEGER NOT NULL, until_ms INTEGER NOT NULL);
         CREATE INDEX IF NOT EXISTS records_by_author ON records (author, vnode, id);
+        CREATE INDEX IF NOT EXISTS grants_by_expiry ON grants (until_ms);
         """;
 
     private readonly Channel<PendingWrite> _work = Channel.CreateUnbounded<PendingWrite>(new UnboundedChannelOptions { SingleReader = true });
@@ -43,7 +46,9 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     private readonly string _logPath;
     private readonly Task _writeLoop;
     private readonly StoreOutboxWriter? _rowWriter;
+    private readonly SqliteEraser _eraser;
     private SqliteTransaction? _transaction;
+    private bool _hasDeleted;
 
     /// <param name="directory">The data directory.</param>
     /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
@@ -65,11 +70,27 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         _rowWriter?.ReplayLateRecords(Replay);
         _reader = SqliteFile.OpenReadOnly(path);
         _find = _reader.Command("SELECT bytes FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
+        _eraser = new SqliteEraser(path);
+        EraseEarlierDeletions();
         _writeLoop = Task.Run(WriteAllAsync);
     }
 
     /// <summary>The tables that are copied to PostgreSQL if the peer uses PostgreSQL. Every table of this store is copied.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["records", "grants"]);
+
+    /// <summary>Returns whether the store in a data directory has private notes that this peer wrote.</summary>
+    public static bool HasPrivateNotes(string directory)
+    {
+        var path = Path.Combine(directory, FileName);
+        if (!File.Exists(path))
+        {
+            return false;
+        }
+
+        using var file = SqliteFile.Open(path, Schema);
+        using var command = file.Command("SELECT id, bytes FROM records WHERE vnode = $vnode", ("$vnode", LocalVnode));
+        return ReadEnvelopes(command).Any(envelope => MemoryRecord.Read(envelope, out _) is ItemRecord { Item.Open: null });
+    }
 
     /// <inheritdoc/>
     public Task WriteAsync(MemoryChange change) => PersistAsync(() => Write(change));
@@ -119,17 +140,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         lock (_readLock)
         {
             using var command = _reader.Command("SELECT id, bytes FROM records WHERE vnode = $vnode", ("$vnode", vnode ?? LocalVnode));
-            using var reader = command.ExecuteReader();
-            var records = new List<SignedEnvelope>();
-            while (reader.Read())
-            {
-                if (SignedEnvelope.OpenStored(reader.GetFieldValue<byte[]>(1), Convert.ToHexStringLower(reader.GetFieldValue<byte[]>(0))) is { } envelope)
-                {
-                    records.Add(envelope);
-                }
-            }
-
-            return records;
+            return [.. ReadEnvelopes(command)];
         }
     }
 
@@ -223,12 +234,36 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     {
         _work.Writer.TryComplete();
         await _writeLoop.ConfigureAwait(false);
+        _eraser.Dispose();
         _find.Dispose();
         _reader.Dispose();
         _insert.Dispose();
         _delete.Dispose();
         _writer.Dispose();
         _rowWriter?.Dispose();
+    }
+
+    private static IEnumerable<SignedEnvelope> ReadEnvelopes(SqliteCommand query)
+    {
+        using var reader = query.ExecuteReader();
+        while (reader.Read())
+        {
+            if (SignedEnvelope.OpenStored(reader.GetFieldValue<byte[]>(1), Convert.ToHexStringLower(reader.GetFieldValue<byte[]>(0))) is { } envelope)
+            {
+                yield return envelope;
+            }
+        }
+    }
+
+    // Earlier versions left deleted notes in the file. Version 1 marks a file that has been cleaned.
+    private void EraseEarlierDeletions()
+    {
+        using var isOld = _writer.Command("SELECT user_version = 0 AND EXISTS (SELECT 1 FROM records) FROM pragma_user_version");
+        if (isOld.ExecuteScalar() is 1L)
+        {
+            _writer.Execute("PRAGMA user_version = 1");
+            _eraser.Request();
+        }
     }
 
     private SignedEnvelope? FindLocked(int vnode, string id)
@@ -246,6 +281,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
 
         foreach (var id in change.Removed)
         {
+            _hasDeleted = true;
             Run(_delete, change.Vnode ?? LocalVnode, Convert.FromHexString(id));
         }
     }
@@ -304,8 +340,15 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
                 using var transaction = _transaction = _writer.BeginTransaction();
                 batch.ForEach(work => work.Write());
                 transaction.Commit();
+                if (_hasDeleted)
+                {
+                    _hasDeleted = false;
+                    _eraser.Request();
+                    TruncateLog(maxBytes: 0);
+                }
+
                 batch.ForEach(work => work.Done.SetResult());
-                TruncateLog();
+                TruncateLog(MaxIdleLogBytes);
             }
             catch (SqliteException e)
             {
@@ -317,9 +360,9 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     }
 
     // SQLite never shrinks the log, which would double the disk space that strangers can occupy. A long read, such as a backup, must not delay writes.
-    private void TruncateLog()
+    private void TruncateLog(int maxBytes)
     {
-        if (!_work.Reader.TryPeek(out _) && new FileInfo(_logPath) is { Exists: true, Length: > MaxIdleLogBytes })
+        if (!_work.Reader.TryPeek(out _) && new FileInfo(_logPath) is { Exists: true } log && log.Length > maxBytes)
         {
             try
             {

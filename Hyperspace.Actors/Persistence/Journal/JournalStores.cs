@@ -23,6 +23,9 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore defaultStore
     /// </summary>
     public int MaxFailures { get; init; } = 10;
 
+    /// <summary>The store of <see cref="Journals.Default"/>.</summary>
+    public TStore DefaultStore => defaultStore;
+
     /// <summary>Returns the store for a journal or snapshot plugin, given the plugin's configuration.</summary>
     public static TStore For(ActorSystem system, Config plugin) => For(system, plugin.GetString(PluginId));
 

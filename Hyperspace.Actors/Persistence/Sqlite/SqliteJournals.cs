@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Journal;
@@ -49,9 +50,13 @@ internal static class SqliteJournals
     /// </summary>
     internal static SqliteConnection Open(string dataDirectory, string journal)
     {
-        var (file, synchronous) = journal == Journals.Payments ? (PaymentsFile, "FULL") : (DefaultFile, "NORMAL");
-        return SqliteFile.Open(Path.Combine(dataDirectory, file), $"PRAGMA synchronous={synchronous}", canShrink: true);
+        var (file, pragma) = journal == Journals.Payments ? (PaymentsFile, "synchronous=FULL") : (DefaultFile, "secure_delete=ON");
+        return SqliteFile.Open(Path.Combine(dataDirectory, file), $"PRAGMA {pragma}", canShrink: true);
     }
+
+    /// <summary>Erases the remains of deleted events and snapshots from <see cref="DefaultFile"/>. Does nothing if the peer uses PostgreSQL.</summary>
+    public static void EraseDeleted(ActorSystem system) =>
+        system.Settings.Setup.Get<JournalStores<SqliteStore>>().GetOrElse(null!)?.DefaultStore.Eraser?.Request();
 
     /// <summary>Returns the SQL that creates any missing tables in a journal file.</summary>
     internal static string GetSchema(string journal) =>
@@ -71,7 +76,10 @@ internal static class SqliteJournals
             // The copy needs free disk space and the write lock. Without them the file is unchanged, and it reuses its free pages.
         }
 
-        return new SqliteStore(() => new SqliteStatements(Open(dataDirectory, journal)), isSynced: journal == Journals.Payments);
+        return new SqliteStore(() => new SqliteStatements(Open(dataDirectory, journal)), isSynced: journal == Journals.Payments)
+        {
+            Eraser = journal == Journals.Payments ? null : new SqliteEraser(file.DataSource),
+        };
     }
 
     /// <summary>

@@ -37,6 +37,9 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     private SqliteStatements? _file;
     private bool _isDisposed;
 
+    /// <summary>Erases the remains of deleted rows on request, or null if the file never needs that. The store disposes it.</summary>
+    public SqliteEraser? Eraser { get; init; }
+
     private bool IsSynced { get; } = isSynced;
 
     /// <summary>Executes statements atomically. If they fail, they are rolled back without affecting other writes.</summary>
@@ -106,6 +109,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         lock (_writing)
         {
             _checkpoints?.Dispose();
+            Eraser?.Dispose();
             _file?.Dispose();
         }
 

@@ -1,0 +1,14 @@
+namespace Hyperspace.Actors.Access;
+
+/// <summary>
+/// Erases the text of deleted records from the list of data that has left this peer. The entries remain, with their recipients and times. The methods write to
+/// the disk and never throw. This type is thread-safe.
+/// </summary>
+public interface ISharedListEraser
+{
+    /// <summary>Erases the text of notes or runs, by envelope ID.</summary>
+    void EraseRecords(IReadOnlyList<string> ids);
+
+    /// <summary>Erases the text of lessons and of the votes on them.</summary>
+    void EraseLessons(string taskType, IReadOnlyList<string> texts);
+}

@@ -1,0 +1,142 @@
+using Akka.Actor;
+using Hyperspace.Actors.Memory.Placement;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Memory;
+
+/// <summary>
+/// Fetches this peer's own records from its replicas: on request after a data loss, and automatically after a start. The data directory may come from a backup
+/// or a disk snapshot, which lacks the later notes and deletions.
+/// </summary>
+internal sealed partial class MemoryActor
+{
+    private const int MaxCatchUps = 1024;
+
+    private readonly Dictionary<PeerId, Task> _catchUps = [];
+    private bool _hadRecordsAtStart;
+
+    private void RegisterRestoreHandlers()
+    {
+        _hadRecordsAtStart = _notes.HasPlacedRecords;
+        Receive<MemoryCommands.Restore>(OnRestore);
+        Receive<Fetched>(OnFetched);
+        Receive<CompareDigests>(compare =>
+            Sender.Tell(compare.Digests.Where(vnode => _notes.DiffersFrom(vnode.Key, vnode.Value)).Select(vnode => vnode.Key).Order().ToList())
+        );
+    }
+
+    private void OnRestore(MemoryCommands.Restore restore)
+    {
+        var before = _notes.Count;
+        if (restore.Key is { } exported && exported != _services.Encryption.ExportedKey)
+        {
+            if (NoteEncryption.ParseKey(exported) is not { } key)
+            {
+                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid key: expected 64 hex digits, as returned by memory.export."));
+                return;
+            }
+
+            if (_notes.HasPrivate)
+            {
+                Sender.Tell(
+                    new Refusal(
+                        ErrorCodes.Conflict,
+                        "This peer has private notes encrypted with a different key. Importing the new key would make those notes unreadable. "
+                            + "Export and forget them first."
+                    )
+                );
+                return;
+            }
+
+            _services.Encryption.ReplaceKey(key);
+            _notes = ReadNotes();
+        }
+
+        FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
+    }
+
+    /// <summary>Retrieves this peer's own records from its neighbors, the peers that are closest to its key, and the ring that it last published.</summary>
+    private async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
+    {
+        var token = _stopping.Token;
+        await Task.WhenAll(_services.Ring.LookUpAsync(TimeSpan.Zero, token), _services.Rings.RefreshAsync([RingRecords.GetKey(_services.LocalPeerId)], token))
+            .ConfigureAwait(false);
+        var peers = GetPossibleReplicas(_services.Ring.Placement)
+            .Concat(_services.Ring.Closest)
+            .Concat(_services.Rings.Find(_services.LocalPeerId)?.Members ?? []);
+        var pages = await Task.WhenAll(peers.Distinct().Where(_services.Ring.IsUsable).Select(peer => _services.Replicas.GetAuthoredRecordsAsync(peer, token)))
+            .ConfigureAwait(false);
+        return OpenOwn(pages.SelectMany(page => page));
+    }
+
+    /// <summary>Fetches the own records that peers have and this peer lacks. Each peer is asked once after a start.</summary>
+    private Task CatchUpAsync(IEnumerable<PeerId> peers)
+    {
+        if (!_hadRecordsAtStart)
+        {
+            return Task.CompletedTask;
+        }
+
+        lock (_catchUps)
+        {
+            var due = peers.Distinct().Where(_services.Ring.IsUsable).ToList();
+            foreach (var peer in due.Where(peer => _catchUps.GetValueOrDefault(peer) is null or { IsCompleted: true, IsCompletedSuccessfully: false }))
+            {
+                // Many strangers come and go over the years. Asking a peer again costs only a request.
+                if (_catchUps.Count >= MaxCatchUps)
+                {
+                    _catchUps.Clear();
+                }
+
+                _catchUps[peer] = Task.Run(() => CatchUpAsync(peer));
+            }
+
+            // A failed attempt is repeated before the next repair.
+            return Task.WhenAll(due.Select(peer => _catchUps.GetValueOrDefault(peer) ?? Task.CompletedTask)).ContinueWith(_ => { }, TaskScheduler.Default);
+        }
+    }
+
+    private async Task CatchUpAsync(PeerId peer)
+    {
+        var token = _stopping.Token;
+        var digests = await _services.Replicas.GetDigestsAsync(peer, _services.LocalPeerId, token).ConfigureAwait(false)
+            ?? throw new OperationCanceledException("The peer did not return its digests.");
+        var vnodes = await _self.Ask<List<int>>(new CompareDigests(digests), MemoryServices.Timeout, token).ConfigureAwait(false);
+        if (vnodes.Count > 0)
+        {
+            var records = await _services.Replicas.GetAuthoredRecordsAsync(peer, vnodes, token).ConfigureAwait(false)
+                ?? throw new OperationCanceledException("The peer did not return its records.");
+            await _self.Ask<object>(new Fetched(OpenOwn(records), 0), MemoryServices.Timeout, token).ConfigureAwait(false);
+        }
+    }
+
+    private List<MemoryRecord> OpenOwn(IEnumerable<ReadOnlyMemory<byte>> envelopes) =>
+        [
+            .. envelopes
+                .Select(bytes => MemoryRecord.Open(bytes, out _))
+                .OfType<MemoryRecord>()
+                .Where(record => record.Scope.Author == _services.LocalPeerId.ToString())
+                .DistinctBy(record => record.Id),
+        ];
+
+    private void OnFetched(Fetched fetched)
+    {
+        var change = _notes.Apply(fetched.Records);
+        if (change.Added.Count > 0)
+        {
+            _repairs.Request(resetBackoff: true);
+            _hasUnpublishedChanges = true;
+        }
+
+        var restored = new MemoriesRestored(_notes.Count - fetched.Before);
+        WriteAsync(change).PipeTo(Sender, Self, () => restored, HandleWriteFailure);
+    }
+
+    private sealed record CompareDigests(IReadOnlyDictionary<int, VnodeDigest> Digests);
+
+    private sealed record Fetched(IReadOnlyList<MemoryRecord> Records, int Before);
+}
