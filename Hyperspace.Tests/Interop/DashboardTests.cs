@@ -43,7 +43,7 @@ public sealed class DashboardTests
     }
 
     [ThoroughFact]
-    public async Task Seller_manages_a_tool_a_circle_and_lessons_and_sees_a_sale()
+    public async Task Seller_manages_a_tool_a_circle_lessons_a_task_and_notes_and_sees_a_sale()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         Skip.IfNot(folders.Any(f => BrowserNames.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
@@ -52,7 +52,8 @@ public sealed class DashboardTests
         await using var network = await MemoryNetwork.StartAsync(2, strangers: true, configure: (i, o) => o with { DisplayName = i == 0 ? "seller" : "buyer" });
         var (seller, buyer) = (network.Members[0], network.Members[1].Peer);
         var link = (await seller.CallAsync("dashboard.link", new { }))!["url"]!.GetValue<string>();
-        var seen = await NpmFolder.RunScriptAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), await File.ReadAllTextAsync(buyer.TokenFile));
+        var (buyerToken, sellerToken) = (await File.ReadAllTextAsync(buyer.TokenFile), await File.ReadAllTextAsync(seller.Peer.TokenFile));
+        var seen = await NpmFolder.RunScriptAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), buyerToken, sellerToken);
         var expected = JsonNode.Parse(
             """
             {
@@ -61,6 +62,7 @@ public sealed class DashboardTests
               "row": ["0.02 USDC", "1", "0.02 USDC"],
               "activity": "+0.02 USDC",
               "usedBy": "Used by buyer: helped 1×",
+              "notes": ["Staging is reset on Sundays."],
               "problems": [],
               "price": 0.05
             }

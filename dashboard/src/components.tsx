@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { type Query, names } from './data'
-import { amount, shortPeer } from './format'
+import { amount, date, shortDate, shortPeer } from './format'
 
 /** A titled section of a view. */
 export function Card(props: { title: string; note?: ComponentChildren; class?: string; children: ComponentChildren }) {
@@ -38,6 +38,18 @@ export const Money = (props: { of: number | string; currency: string; sign?: '+'
   </span>
 )
 
+/** A time that never wraps. The tooltip shows the full date. */
+export const When = (props: { at: string }) => (
+  <time dateTime={props.at} title={date(props.at)}>
+    {shortDate(props.at)}
+  </time>
+)
+
+/** The peers that can read an item: "private", "public" or a circle's name. */
+export const Audience = ({ of }: { of: string }) => (
+  <span class={`status ${of === 'public' ? 'warn' : of === 'private' ? 'quiet' : 'good'}`}>{of === 'public' || of === 'private' ? of : `circle ${of}`}</span>
+)
+
 /** A peer's display name, or the end of its ID if the name is unknown. The tooltip shows the full ID. */
 export function Peer(props: { id: string }) {
   const name = names.value[props.id]
@@ -51,10 +63,10 @@ export function Peer(props: { id: string }) {
 
 const tones: Record<string, string> = {
   ok: 'good', active: 'good', completed: 'good', working: 'busy', starting: 'busy', degraded: 'warn', waiting: 'quiet', ended: 'quiet', canceled: 'quiet', down: 'bad', failed: 'bad',
-  online: 'good', trusted: 'good', blocked: 'bad',
+  online: 'good', trusted: 'good', blocked: 'bad', 'input-required': 'warn',
 }
 
-export const Status = (props: { of: string }) => <span class={`status ${tones[props.of] ?? 'quiet'}`}>{props.of}</span>
+export const Status = (props: { of: string }) => <span class={`status ${tones[props.of] ?? 'quiet'}`}>{props.of === 'input-required' ? 'input required' : props.of}</span>
 
 /** A bar that shows a fraction of a total. */
 export function Bar(props: { value: number; max: number; label: string }) {

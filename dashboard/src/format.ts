@@ -2,6 +2,8 @@ const amounts = new Intl.NumberFormat(undefined, { minimumFractionDigits: 2, max
 const numbers = new Intl.NumberFormat()
 const clock = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' })
 const dates = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' })
+const recentDates = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
+const oldDates = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' })
 const days = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short', timeZone: 'UTC' })
 
 export const amount = (value: number | string): string => amounts.format(Number(value))
@@ -9,6 +11,12 @@ export const number = (value: number): string => numbers.format(value)
 export const time = (at: string): string => clock.format(new Date(at))
 export const date = (at: string): string => dates.format(new Date(at))
 export const day = (iso: string): string => days.format(new Date(iso))
+
+/** Formats a time for a list: the time of day for today, the day and the time for this year, and otherwise the date. */
+export function shortDate(at: string): string {
+  const [then, now] = [new Date(at), new Date()]
+  return (then.toDateString() === now.toDateString() ? clock : then.getFullYear() === now.getFullYear() ? recentDates : oldDates).format(then)
+}
 
 /** Returns the start of today in UTC. The ledger also groups by UTC day. */
 export const today = (): string => new Date().toISOString().slice(0, 10) + 'T00:00:00Z'

@@ -2,7 +2,7 @@
 
 /** The input of a render. Sizes are in CSS pixels. */
 export interface RenderRequest {
-  peers: { id: string; latencyMs: number | null; color: string }[]
+  peers: { id: string; label: string; latencyMs: number | null; color: string }[]
   selected: string | undefined
   width: number
   height: number
@@ -71,7 +71,7 @@ function draw(request: RenderRequest): RenderResult {
   context.font = `500 12px ${request.font}`
   context.textAlign = 'center'
   context.fillStyle = colors.muted
-  if (positions.length <= 16) for (const position of positions) context.fillText(position.peer.id.slice(-6), position.x, position.y + 24)
+  if (positions.length <= 16) for (const position of positions) context.fillText(position.peer.label, position.x, position.y + 24, 80)
 
   context.strokeStyle = context.fillStyle = colors.accent
   const selected = positions.find(position => position.peer.id === request.selected)

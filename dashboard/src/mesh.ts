@@ -1,4 +1,6 @@
 import type { Neighbour, PeerEvent } from '../../sdk/typescript/src/api'
+import { names } from './data'
+import { shortPeer } from './format'
 import type { RenderRequest, RenderResult } from './mesh-worker'
 
 /** A peer's position on the canvas. */
@@ -106,7 +108,7 @@ export class Mesh {
     for (const name of ['--accent', '--bad', '--good', '--line', '--muted', '--node', '--warn']) this.colors[name] = style.getPropertyValue(name)
     const peers = this.peers
     const request: RenderRequest = {
-      peers: peers.map(peer => ({ id: peer.peerId, latencyMs: peer.latencyMs, color: this.color(tones[getRating(peer)] ?? '--node') })),
+      peers: peers.map(peer => ({ id: peer.peerId, label: (names.value[peer.peerId] ?? shortPeer(peer.peerId)).slice(0, 16), latencyMs: peer.latencyMs, color: this.color(tones[getRating(peer)] ?? '--node') })),
       selected: this.selected,
       width,
       height,

@@ -104,7 +104,7 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
         <Empty title="This peer was removed">Ask an admin for a new ticket, or leave the circle to delete it from this list.</Empty>
       ) : (
         <div class="scroll" tabIndex={0} role="region" aria-label={`Members of ${circle.name}`}>
-          <table>
+          <table class="stack">
             <thead>
               <tr>
                 <th>Member</th>
@@ -118,8 +118,8 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
               {members.map(member => (
                 <tr key={member.peerId}>
                   <td><b>{member.displayName}</b></td>
-                  <td>{member.role}</td>
-                  <td><Status of={member.status} /></td>
+                  <td data-name="Role">{member.role}</td>
+                  <td data-name="Status"><Status of={member.status} /></td>
                   <td class="muted"><code>{member.peerId}</code></td>
                   <td class="actions">
                     {isAdmin && member.role !== 'admin' && (

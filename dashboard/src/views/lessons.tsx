@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks'
 import type { Circle, Lesson, LessonsListParams } from '../../../sdk/typescript/src/api'
-import { Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status } from '../components'
+import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
-import { date, number, toolName } from '../format'
+import { number, toolName } from '../format'
 import { peer } from '../peer'
 
 interface Filter {
@@ -104,12 +104,12 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
         <small>
           <code title={lesson.id}>{shortId(lesson.id)}</code>
           <Peer id={lesson.author} />
-          <time dateTime={lesson.createdAt}>{date(lesson.createdAt)}</time>
+          <When at={lesson.createdAt} />
           {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
           <button class="plain" title="Show this tag’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>
           {lesson.tools.length > 0 && <span title={lesson.tools.join('\n')}>about {lesson.tools.map(toolName).join(', ')}</span>}
           {lesson.generated && <span>generated from runs</span>}
-          <Status of={isCircle(lesson.audience) ? `circle ${lesson.audience}` : lesson.audience} />
+          {lesson.audience === 'a former circle' ? <Status of={lesson.audience} /> : <Audience of={lesson.audience} />}
           {lesson.status === 'pending' && <span class="status warn">awaiting review</span>}
           {lesson.replacedBy && <Status of={`replaced by ${shortId(lesson.replacedBy)}`} />}
           {lesson.toolChanged && <span class="status warn">tool changed</span>}

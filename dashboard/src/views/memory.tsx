@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
 import { useQuery } from '../data'
-import { date } from '../format'
-import { QueryResult, Card, Empty, Peer } from '../components'
+import { Audience, QueryResult, Card, Confirm, Empty, Peer, When } from '../components'
 import { peer } from '../peer'
 
 interface Note {
@@ -11,6 +10,7 @@ interface Note {
   at: string
   audience: string
   trusted?: boolean
+  replacedBy?: string | null
 }
 
 export function Memory() {
@@ -18,6 +18,9 @@ export function Memory() {
   const [scope, setScope] = useState<'circles' | 'mine' | 'network'>('circles')
   const [query, setQuery] = useState('')
   const notes = useQuery<Note[]>(() => (query ? peer.memory.recall({ query, scope, limit: 30 }) : peer.memory.list({ limit: 30 })), `${scope} ${query}`)
+  const self = useQuery(() => peer.node.info()).data?.peerId
+  const [deleting, setDeleting] = useState<Note>()
+  const close = () => setDeleting(undefined)
   const submit = (event: Event) => {
     event.preventDefault()
     setQuery(input.trim())
@@ -42,16 +45,40 @@ export function Memory() {
             <ul class="notes">
               {list.map(note => (
                 <li key={note.id}>
-                  <p>{note.content}</p>
-                  <small>
-                    {date(note.at)} · <Peer id={note.author} /> · {note.audience} {note.trusted === false && <span class="status warn">stranger</span>}
-                  </small>
+                  <div>
+                    <p>{note.content}</p>
+                    <small>
+                      <Audience of={note.audience} />
+                      {note.trusted === false && <span class="status warn">stranger</span>}
+                      {note.replacedBy && <span class="status">replaced</span>}
+                      <Peer id={note.author} />
+                      <When at={note.at} />
+                    </small>
+                  </div>
+                  {note.author === self && (
+                    <button aria-label={`Delete note: ${note.content.slice(0, 40)}`} onClick={() => setDeleting(note)}>
+                      Delete
+                    </button>
+                  )}
                 </li>
               ))}
             </ul>
           )
         }
       </QueryResult>
+      {deleting && (
+        <Confirm
+          title="Delete this note?"
+          action="Delete"
+          danger
+          subject={<blockquote>{deleting.content}</blockquote>}
+          submit={() => peer.memory.forget({ id: deleting.id })}
+          onClose={close}
+          onDone={() => (close(), notes.refresh())}
+        >
+          The note is erased from this peer and from the peers that store copies. This cannot be undone.
+        </Confirm>
+      )}
     </Card>
   )
 }

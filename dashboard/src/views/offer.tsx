@@ -101,7 +101,7 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
                 {tool}
               </label>
             ))}
-            <small>This selection replaces any earlier selection for this server. Unselected tools are withdrawn.</small>
+            <small>This selection replaces any earlier selection for this server. Unselected tools are removed.</small>
           </fieldset>
         )}
         {!needsChoice && (

@@ -1,10 +1,11 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Neighbour, PeerEvent } from '../../../sdk/typescript/src/api'
-import { callsPerMinute, events, names, useQuery } from '../data'
-import { amount, duration, number, time, today, toolName } from '../format'
+import { events, names, useQuery } from '../data'
+import { duration, number, time, toolName } from '../format'
 import { Mesh, getRating } from '../mesh'
 import { Card, Empty, Money, Peer } from '../components'
 import { listen, peer } from '../peer'
+import { Summary } from './summary'
 
 const maxVisiblePeers = 25
 const maxVisibleEvents = 12
@@ -17,7 +18,7 @@ export function Overview() {
   const peers = neighbours.data ?? []
   return (
     <>
-      <Stats peers={neighbours.data?.length} />
+      <Summary peers={neighbours.data?.length} />
       <div class="columns wide-left">
         <Card title="Network" class="network" note={peers.length > 0 && <Legend />}>
           {neighbours.data?.length === 0 ? (
@@ -32,34 +33,6 @@ export function Overview() {
       </div>
       {peers.length > 0 && <Peers peers={peers} selected={selected} select={select} />}
     </>
-  )
-}
-
-function Stats(props: { peers: number | undefined }) {
-  const income = useQuery(() => peer.ledger.income({ by: 'day', since: today() }), 0, 5000)
-  const earned = income.data?.length === 0 ? [{ amount: 0, owed: 0, currency: 'USDC', calls: 0 }] : income.data
-  return (
-    <dl class="figures">
-      <div>
-        <dt>Earned today</dt>
-        <dd>
-          {earned ? earned.map(e => <Money key={e.currency} of={e.amount} currency={e.currency} />) : '…'}
-          {earned?.map(e => Number(e.owed) > 0 && <small key={e.currency} class="owed">{amount(e.owed)} {e.currency} not paid yet</small>)}
-        </dd>
-      </div>
-      <div>
-        <dt>Calls sold today</dt>
-        <dd>{earned ? number(earned.reduce((sum, e) => sum + e.calls, 0)) : '…'}</dd>
-      </div>
-      <div>
-        <dt>Calls per minute</dt>
-        <dd>{number(callsPerMinute.value)}</dd>
-      </div>
-      <div>
-        <dt>Peers</dt>
-        <dd>{props.peers === undefined ? '–' : number(props.peers)}</dd>
-      </div>
-    </dl>
   )
 }
 
@@ -90,7 +63,7 @@ function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
       graph.stop()
     }
   }, [])
-  useEffect(() => mesh.current!.show(peers), [peers])
+  useEffect(() => mesh.current!.show(peers), [peers, names.value])
   useEffect(() => mesh.current!.select(selected), [selected])
   const peerAt = (event: MouseEvent) => mesh.current!.at(event.offsetX, event.offsetY)
   return (
@@ -171,7 +144,7 @@ function Peers({ peers, selected, select }: PeerSelectionProps) {
       note={peers.length > maxVisiblePeers && <input type="search" placeholder="Find a peer" aria-label="Find a peer" value={query} onInput={e => setQuery(e.currentTarget.value)} />}
     >
       <div class="scroll" tabIndex={0} role="region" aria-label="Peers">
-        <table>
+        <table class="stack">
           <thead>
             <tr>
               <th>Peer</th>
@@ -190,19 +163,16 @@ function Peers({ peers, selected, select }: PeerSelectionProps) {
                     <Peer id={p.peerId} />
                   </button>
                 </td>
-                <td>
-                  {getPath(p)}
-                  {p.relay && (
-                    <span class="muted">
-                      {' via '}
-                      <Peer id={p.relay} />
-                    </span>
-                  )}
+                <td data-name="Path">
+                  <span>
+                    {getPath(p)}
+                    {p.relay && <span class="muted"> via <Peer id={p.relay} /></span>}
+                  </span>
                 </td>
-                <td class="number">{p.latencyMs === null ? '–' : duration(p.latencyMs)}</td>
-                <td>{getRating(p)}</td>
-                <td class="number">{Math.round(p.reputation * 100)} %</td>
-                <td class="muted">{p.agentVersion ?? '–'}</td>
+                <td class="number" data-name="Round trip">{p.latencyMs === null ? '–' : duration(p.latencyMs)}</td>
+                <td data-name="Rating">{getRating(p)}</td>
+                <td class="number" data-name="Reputation">{Math.round(p.reputation * 100)} %</td>
+                <td class="muted" data-name="Client">{p.agentVersion ?? '–'}</td>
               </tr>
             ))}
           </tbody>

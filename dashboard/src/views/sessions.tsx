@@ -1,7 +1,7 @@
 import type { Session } from '../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
-import { date, duration, number, pretty, time, toolName } from '../format'
-import { QueryResult, Bar, Card, Empty, Money, Status } from '../components'
+import { duration, number, pretty, time, toolName } from '../format'
+import { QueryResult, Bar, Card, Empty, Money, Status, When } from '../components'
 import { peer } from '../peer'
 
 export function Sessions({ rest: [selected] }: { rest: string[] }) {
@@ -16,11 +16,11 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
               <Empty title="No sessions yet">When an agent starts a session with a budget, its calls and payments appear here.</Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Sessions">
-                <table>
+                <table class="sessions stack">
                   <thead>
                     <tr>
-                      <th>Started</th>
                       <th>Agent</th>
+                      <th>Started</th>
                       <th>Status</th>
                       <th class="number">Steps</th>
                       <th class="number">Spent</th>
@@ -31,14 +31,16 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
                     {list.map(s => (
                       <tr key={s.id} class={s.id === selected ? 'selected' : ''}>
                         <td>
-                          <a href={`#/sessions/${s.id}`}>{date(s.startedAt)}</a>
+                          <a href={`#/sessions/${s.id}`}>{s.agentId ?? (s.id.startsWith('ses_task_') ? `Task …${s.id.slice(-6)}` : 'Unnamed agent')}</a>
                         </td>
-                        <td>{s.agentId ?? <span class="muted">{s.id.startsWith('ses_task_') ? 'task' : '–'}</span>}</td>
-                        <td>
+                        <td data-name="Started">
+                          <When at={s.startedAt} />
+                        </td>
+                        <td data-name="Status">
                           <Status of={s.status} />
                         </td>
-                        <td class="number">{number(s.steps)}</td>
-                        <td class="number">
+                        <td class="number" data-name="Steps">{number(s.steps)}</td>
+                        <td class="number" data-name="Spent">
                           <Money of={s.budget.spent} currency={s.budget.currency} />
                         </td>
                         <td>
@@ -111,7 +113,7 @@ function Steps({ session: { id, budget, trace } }: { session: Session }) {
         </ol>
       )}
       <p class="muted">
-        <code>{id}</code>
+        <code>{id}</code> {id.startsWith('ses_task_') && <a href={`#/tasks/${id.slice('ses_'.length)}`}>Show the task</a>}
       </p>
     </>
   )

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { SharedItem, SharedListParams } from '../../../sdk/typescript/src/api'
-import { Card, Empty, Peer, QueryResult } from '../components'
+import { Audience, Card, Empty, Peer, QueryResult, When } from '../components'
 import { useQuery } from '../data'
 import { date, number } from '../format'
 import { peer } from '../peer'
@@ -55,14 +55,14 @@ export function Shared() {
                 <tbody>
                   {list.map((item, row) => (
                     <tr key={row}>
-                      <td class="muted"><time dateTime={item.at}>{date(item.at)}</time></td>
+                      <td class="muted"><When at={item.at} /></td>
                       <td>{item.kind}</td>
                       <td><Recipient of={item} /></td>
                       <td class="summary">
                         {item.summary}
                         {item.id && <small class="muted"><code>{item.id}</code></small>}
                       </td>
-                      <td class="number" title={`Since ${date(item.firstAt)}`}>{number(item.count)}</td>
+                      <td class="number count" title={`Since ${date(item.firstAt)}`}>{number(item.count)}</td>
                     </tr>
                   ))}
                 </tbody>
@@ -80,5 +80,5 @@ export function Shared() {
 function Recipient({ of: { recipientType, recipient } }: { of: SharedItem }) {
   if (recipientType === 'peer') return <Peer id={recipient} />
   if (recipientType === 'url') return <>{recipient}</>
-  return recipientType === 'public' ? <span class="status warn">public</span> : <span class="status good">circle {recipient}</span>
+  return <Audience of={recipientType === 'public' ? 'public' : recipient} />
 }

@@ -1,18 +1,39 @@
-import type { ListedTask, TaskResult } from '../../../sdk/typescript/src/api'
+import { useState } from 'preact/hooks'
+import type { ListedTask, OpenQuestion, TaskAttempt, TaskResult, TaskStepResult } from '../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
-import { amount, date, duration, pretty, toolName } from '../format'
-import { QueryResult, Card, Empty, Peer, Status } from '../components'
+import { amount, duration, pretty, toolName } from '../format'
+import { QueryResult, Card, Confirm, Dialog, Empty, Field, Form, Peer, Status, When } from '../components'
 import { peer } from '../peer'
+
+const pageSize = 20
 
 // Each task pays for its subtasks from a dedicated session, whose ID is derived from the task ID.
 const sessionOf = (taskId: string): string => `ses_${taskId}`
 const isSubtask = (task: ListedTask): boolean => task.sessionId?.startsWith(sessionOf('task_')) === true
 
+const useTask = (id: string) => useQuery(() => peer.recursive.get({ taskId: id, withInput: true }), id, 2000, task => Boolean(task.endedAt))
+
+/** A period in Unix milliseconds. */
+interface Span {
+  start: number
+  end: number
+}
+
+const spanOf = (startedAt: string, endedAt: string | null): Span => ({ start: Date.parse(startedAt), end: endedAt ? Date.parse(endedAt) : Date.now() })
+const lengthOf = (span: Span): string => duration(span.end - span.start)
+
+/** Returns a request as one line. Structured input is shown by its text fields, which usually hold the question. */
+function describe(input: unknown): string {
+  const texts = (value: unknown): string[] => (typeof value === 'string' ? [value] : typeof value === 'object' ? Object.values(value ?? {}).flatMap(texts) : [])
+  return (texts(input).join(' · ') || JSON.stringify(input ?? null)).slice(0, 300)
+}
+
 export function Tasks({ rest: [selected] }: { rest: string[] }) {
-  const tasks = useQuery(async () => (await peer.recursive.list({ limit: 100 })).filter(t => !isSubtask(t)), 0, 3000)
+  const tasks = useQuery(async () => (await peer.recursive.list({ limit: 200 })).filter(t => !isSubtask(t)), 0, 3000)
+  const [shown, setShown] = useState(pageSize)
   return (
     <>
-      {selected && <Task id={selected} />}
+      {selected && <Task key={selected} id={selected} />}
       <Card title={selected ? 'All tasks' : 'Tasks'}>
         <QueryResult of={tasks}>
           {list =>
@@ -21,32 +42,28 @@ export function Tasks({ rest: [selected] }: { rest: string[] }) {
                 Delegate a task to agents on other peers: <code>hyperspace task run "…"</code>
               </Empty>
             ) : (
-              <div class="scroll" tabIndex={0} role="region" aria-label="Tasks">
-                <table>
-                  <thead>
-                    <tr>
-                      <th>Started</th>
-                      <th>Type</th>
-                      <th>Status</th>
-                      <th class="number">Duration</th>
-                    </tr>
-                  </thead>
-                  <tbody>
-                    {list.map(t => (
-                      <tr key={t.taskId} class={t.taskId === selected ? 'selected' : ''}>
-                        <td>
-                          <a href={`#/tasks/${t.taskId}`}>{date(t.startedAt)}</a>
-                        </td>
-                        <td>{t.taskType ?? <span class="muted">any</span>}</td>
-                        <td>
-                          <Status of={t.status} />
-                        </td>
-                        <td class="number">{duration((t.endedAt ? Date.parse(t.endedAt) : Date.now()) - Date.parse(t.startedAt))}</td>
+              <>
+                <div class="scroll" tabIndex={0} role="region" aria-label="Tasks">
+                  <table class="tasks stack">
+                    <thead>
+                      <tr>
+                        <th>Request</th>
+                        <th>Worker</th>
+                        <th>Status</th>
+                        <th>Started</th>
+                        <th class="number">Duration</th>
+                        <th class="number">Spent</th>
                       </tr>
-                    ))}
-                  </tbody>
-                </table>
-              </div>
+                    </thead>
+                    <tbody>
+                      {list.slice(0, shown).map(t => (
+                        <Row key={t.taskId} listed={t} isSelected={t.taskId === selected} />
+                      ))}
+                    </tbody>
+                  </table>
+                </div>
+                {list.length > shown && <button class="more" onClick={() => setShown(shown + pageSize)}>Show older tasks</button>}
+              </>
             )
           }
         </QueryResult>
@@ -55,14 +72,57 @@ export function Tasks({ rest: [selected] }: { rest: string[] }) {
   )
 }
 
+function Row({ listed, isSelected }: { listed: ListedTask; isSelected: boolean }) {
+  const { data: task, error } = useTask(listed.taskId)
+  const workers = [...new Set(task?.steps.flatMap(step => step.worker ?? []))]
+  const failures = task?.steps.flatMap(step => step.history).filter(attempt => attempt.error).length ?? 0
+  return (
+    <tr class={isSelected ? 'selected' : ''}>
+      <td class="request">
+        <a href={`#/tasks/${listed.taskId}`} onClick={() => scrollTo(0, 0)}>{task ? describe(task.input) : error ? listed.taskId : '…'}</a>
+        {listed.taskType && <small class="muted">{listed.taskType}</small>}
+      </td>
+      <td class="worker" data-name="Worker">
+        <span>
+          {workers[0] ? <Worker id={workers[0]} /> : '–'}
+          {workers.length > 1 && <small class="muted"> and {workers.length - 1} more</small>}
+        </span>
+      </td>
+      <td data-name="Status">
+        <span>
+          <Status of={task?.status ?? listed.status} />
+          {failures > 0 && <small class="error">{failures} failed {failures === 1 ? 'attempt' : 'attempts'}</small>}
+        </span>
+      </td>
+      <td data-name="Started">
+        <When at={listed.startedAt} />
+      </td>
+      <td class="number" data-name="Duration">{lengthOf(spanOf(listed.startedAt, listed.endedAt))}</td>
+      <td class="number" data-name="Spent">{task ? amount(task.spent) : '–'}</td>
+    </tr>
+  )
+}
+
+const Worker = ({ id }: { id: string }) => (
+  <>
+    {toolName(id).replace(/^task\./, '')} on <Peer id={id.split('/')[0]!} />
+  </>
+)
+
 function Task({ id }: { id: string }) {
-  const task = useQuery(() => peer.recursive.get({ taskId: id }), id, 2000, t => Boolean(t.endedAt))
+  const task = useTask(id)
   return (
     <Card title="Task" note={task.data && <Status of={task.data.status} />}>
       <QueryResult of={task}>
         {t => (
           <>
-            <dl class="figures small">
+            <h3>Request</h3>
+            <pre tabIndex={0}>{pretty(t.input ?? null)}</pre>
+            {t.error && <p class="error outcome">{t.error}</p>}
+            {t.questions.map(question => (
+              <Question key={question.stepId} taskId={id} question={question} onDone={task.refresh} />
+            ))}
+            <dl class="figures small outcome">
               <div>
                 <dt>Spent</dt>
                 <dd>{amount(t.spent)}</dd>
@@ -72,13 +132,17 @@ function Task({ id }: { id: string }) {
                 <dd>{amount(t.budget)}</dd>
               </div>
               <div>
+                <dt>Started</dt>
+                <dd><When at={t.startedAt} /></dd>
+              </div>
+              <div>
                 <dt>Duration</dt>
-                <dd>{duration((t.endedAt ? Date.parse(t.endedAt) : Date.now()) - Date.parse(t.startedAt))}</dd>
+                <dd>{lengthOf(spanOf(t.startedAt, t.endedAt))}</dd>
               </div>
             </dl>
-            <ul class="tree">
-              <Steps task={t} />
-            </ul>
+            <h3>Timeline</h3>
+            <Steps task={t} timeline={spanOf(t.startedAt, t.endedAt)} />
+            <Output task={t} />
           </>
         )}
       </QueryResult>
@@ -86,49 +150,108 @@ function Task({ id }: { id: string }) {
   )
 }
 
-/** Renders a task's steps with their nested plans, followed by the subtasks that its workers started. */
-function Steps({ task }: { task: TaskResult }) {
+/** The fields of an MCP content block that identify a file or a link. */
+interface Block {
+  type: string
+  uri?: string
+  mimeType?: string
+  resource?: { uri?: string }
+}
+
+function Output({ task }: { task: TaskResult }) {
+  const texts = [task.text, task.output].filter(part => part != null).map(pretty)
+  const files = (task.blocks as Block[]).filter(block => block.type !== 'text').map(block => block.uri ?? block.resource?.uri ?? block.mimeType ?? block.type)
+  return texts.length + files.length === 0 ? null : (
+    <>
+      <h3>Output</h3>
+      {texts.map(text => <pre key={text} tabIndex={0}>{text}</pre>)}
+      {files.length > 0 && <p class="files">Files and links: {files.join(', ')}</p>}
+    </>
+  )
+}
+
+function Question({ taskId, question, onDone }: { taskId: string; question: OpenQuestion; onDone(): void }) {
+  const [action, setAction] = useState<'Approve' | 'Deny' | 'Answer'>()
+  const [text, setText] = useState('')
+  const answer = (input: unknown) => peer.recursive.answer({ taskId, stepId: question.stepId, input, wait: false })
+  const close = () => setAction(undefined)
+  const done = () => (close(), onDone())
+  return (
+    <div class="question">
+      <p><b>{question.stepId}:</b> {question.text}</p>
+      {question.data != null && <pre tabIndex={0}>{pretty(question.data)}</pre>}
+      <div class="actions">
+        {(question.approval ? (['Approve', 'Deny'] as const) : (['Answer'] as const)).map(name => (
+          <button key={name} class={name === 'Deny' ? '' : 'primary'} onClick={() => setAction(name)}>{name}</button>
+        ))}
+      </div>
+      {action === 'Answer' ? (
+        <Dialog title="Answer the worker" onClose={close}>
+          <Form action="Send" submit={() => answer(text)} onDone={done} onCancel={close}>
+            <Field label={question.text} hint="The worker charges its price again, within the task's budget.">
+              {id => <textarea id={id} required autofocus value={text} onInput={e => setText(e.currentTarget.value)} />}
+            </Field>
+          </Form>
+        </Dialog>
+      ) : (
+        action && (
+          <Confirm title={`${action} this step?`} action={action} danger={action === 'Deny'} subject={<blockquote>{question.text}</blockquote>} submit={() => answer(action === 'Approve')} onClose={close} onDone={done}>
+            {action === 'Approve' ? 'The task continues and pays for its remaining steps.' : 'The task ends and cannot be resumed.'}
+          </Confirm>
+        )
+      )}
+    </div>
+  )
+}
+
+/** Renders a task's steps with their nested plans, followed by the subtasks that its workers started. All bars share one time axis. */
+function Steps({ task, timeline }: { task: TaskResult; timeline: Span }) {
   const children = useQuery(() => peer.recursive.list({ sessionId: sessionOf(task.taskId) }), task.taskId, task.endedAt ? 0 : 2000)
   const subtasks = [...(children.data ?? [])].reverse().filter(subtask => !task.steps.some(step => step.taskId === subtask.taskId))
   return (
-    <>
+    <ol class="tree">
       {task.steps.map(step => (
         <li key={step.id}>
           <div>
-            <Status of={step.status} /> <b>{step.id}</b> <span class="muted">{step.worker ? <>{toolName(step.worker)} on <Peer id={step.worker.split('/')[0]!} /></> : step.work}</span>
-            {step.cost > 0 && <span class="money">{amount(step.cost)}</span>}
+            <Status of={step.status} /> <b>{step.id}</b> <span class="muted">{toolName(step.work)}</span>
           </div>
-          {(step.error ?? step.progress) && <p class={step.error ? 'error' : 'muted'}>{step.error ?? step.progress}</p>}
-          {step.taskId && <Subtask id={step.taskId} />}
+          {step.history.map((attempt, index) => (
+            <Attempt key={index} attempt={attempt} step={step} timeline={timeline} />
+          ))}
+          {step.error && step.error !== step.history.at(-1)?.error && <p class="error">{step.error}</p>}
+          {step.progress && step.status === 'working' && <p class="muted">{step.progress}</p>}
+          {step.taskId && <Subtask id={step.taskId} timeline={timeline} />}
         </li>
       ))}
       {subtasks.map(subtask => (
         <li key={subtask.taskId}>
           <div>
-            <Status of={subtask.status} /> <b>{subtask.taskType ?? 'subtask'}</b>
+            <Status of={subtask.status} /> <a href={`#/tasks/${subtask.taskId}`}>{subtask.taskType ?? 'subtask'}</a>
           </div>
-          <Subtask id={subtask.taskId} />
+          <Subtask id={subtask.taskId} timeline={timeline} />
         </li>
       ))}
-      {task.output != null && (
-        <li>
-          <details>
-            <summary>Output</summary>
-            <pre>{pretty(task.output)}</pre>
-          </details>
-        </li>
-      )}
-    </>
+    </ol>
   )
 }
 
-function Subtask({ id }: { id: string }) {
-  const task = useQuery(() => peer.recursive.get({ taskId: id }), id, 2000, t => Boolean(t.endedAt))
+function Attempt({ attempt, step, timeline }: { attempt: TaskAttempt; step: TaskStepResult; timeline: Span }) {
+  const span = attempt.startedAt ? spanOf(attempt.startedAt, attempt.endedAt) : undefined
+  const percent = (ms: number) => `${(100 * Math.max(0, ms)) / Math.max(1, timeline.end - timeline.start)}%`
   return (
-    task.data && (
-      <ul class="tree">
-        <Steps task={task.data} />
-      </ul>
-    )
+    <section class="attempt">
+      <span>{attempt.worker ? <Worker id={attempt.worker} /> : <span class="muted">{step.work === 'approval' ? 'your approval' : 'nested plan'}</span>}</span>
+      <span class="track" aria-hidden="true">
+        {span && <i class={attempt.error ? 'bad' : attempt.endedAt ? 'good' : ''} style={{ marginLeft: percent(span.start - timeline.start), width: percent(span.end - span.start) }} />}
+      </span>
+      <span class="number muted">{span && lengthOf(span)}</span>
+      <span class="number">{attempt.cost > 0 && amount(attempt.cost)}</span>
+      {attempt.error && <p class="error">{attempt.error}</p>}
+    </section>
   )
+}
+
+function Subtask({ id, timeline }: { id: string; timeline: Span }) {
+  const task = useTask(id).data
+  return task && <Steps task={task} timeline={timeline} />
 }

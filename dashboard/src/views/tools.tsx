@@ -2,11 +2,11 @@ import { useState } from 'preact/hooks'
 import type { Income, Tool } from '../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { amount, day, number } from '../format'
-import { QueryResult, Card, Dialog, Empty, Field, Form, Money, Peer } from '../components'
+import { Audience, QueryResult, Card, Dialog, Empty, Field, Form, Money, Peer } from '../components'
 import { peer } from '../peer'
 import { Offer } from './offer'
 
-type Change = { kind: 'offer' } | { kind: 'price' | 'withdraw'; tool: Tool }
+type Change = { kind: 'offer' } | { kind: 'price' | 'remove'; tool: Tool }
 
 const days = 14
 const msPerDay = 86_400_000
@@ -31,7 +31,7 @@ export function Tools() {
               </Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Your tools">
-                <table class="tools">
+                <table class="tools stack">
                   <thead>
                     <tr>
                       <th>Tool</th>
@@ -60,7 +60,7 @@ export function Tools() {
       </div>
       {change?.kind === 'offer' && <Offer onClose={close} onDone={done} />}
       {change?.kind === 'price' && <Price tool={change.tool} onClose={close} onDone={done} />}
-      {change?.kind === 'withdraw' && <Withdraw tool={change.tool} onClose={close} onDone={done} />}
+      {change?.kind === 'remove' && <Remove tool={change.tool} onClose={close} onDone={done} />}
     </>
   )
 }
@@ -69,7 +69,7 @@ function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undef
   return (
     <tr>
       <td>
-        <b>{tool.name}</b> <small class="muted">{tool.audience}</small>
+        <b>{tool.name}</b> {tool.audience && <Audience of={tool.audience} />}
         <p>{tool.description}</p>
       </td>
       <td class="number" data-name="Price">
@@ -80,10 +80,10 @@ function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undef
       <td class="number" data-name="Earned">{!income ? '…' : income.length === 0 ? '–' : income.map(i => <Money key={i.currency} of={i.amount} currency={i.currency} />)}</td>
       <td class="actions">
         <button aria-label={`Change the price of ${tool.name}`} onClick={() => setChange({ kind: 'price', tool })}>
-          Price
+          Change price
         </button>
-        <button aria-label={`Withdraw ${tool.name}`} onClick={() => setChange({ kind: 'withdraw', tool })}>
-          Withdraw
+        <button aria-label={`Remove tool ${tool.name}`} onClick={() => setChange({ kind: 'remove', tool })}>
+          Remove tool
         </button>
       </td>
     </tr>
@@ -109,10 +109,10 @@ function Price({ tool, onClose, onDone }: ToolDialogProps) {
   )
 }
 
-function Withdraw({ tool, onClose, onDone }: ToolDialogProps) {
+function Remove({ tool, onClose, onDone }: ToolDialogProps) {
   return (
-    <Dialog title={`Withdraw ${tool.name}?`} onClose={onClose}>
-      <Form action="Withdraw" danger submit={() => peer.tool.unregister({ name: tool.name })} onDone={onDone} onCancel={onClose}>
+    <Dialog title={`Remove ${tool.name}?`} onClose={onClose}>
+      <Form action="Remove tool" danger submit={() => peer.tool.unregister({ name: tool.name })} onDone={onDone} onCancel={onClose}>
         <p>Other peers will no longer be able to discover or call this tool. You keep its earnings.</p>
       </Form>
     </Dialog>

@@ -1,15 +1,18 @@
-// Usage: node walk.mjs LINK BUYER TOKEN [SCREENSHOTS]
+// Usage: node walk.mjs LINK BUYER BUYER_TOKEN SELLER_TOKEN [SCREENSHOTS]
 // Runs a seller's workflow in the dashboard while the peer at BUYER buys a call and shares lessons. Prints the values that the page displayed.
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { findings, launch } from './browser.mjs'
 
-const [link, buyer, token, screenshots] = process.argv.slice(2)
+const [link, buyer, buyerToken, sellerToken, screenshots] = process.argv.slice(2)
 const sizes = { phone: [390, 844], tablet: [820, 1180], desktop: [1440, 900] }
-const timeoutMs = 15_000
+const timeoutMs = 30_000
 
-async function buy(method, params) {
-  const response = await fetch(new URL('rpc', buyer), {
+const buy = (method, params) => call(buyer, buyerToken, method, params)
+const sell = (method, params) => call(link, sellerToken, method, params)
+
+async function call(peer, token, method, params) {
+  const response = await fetch(new URL('rpc', peer), {
     method: 'POST',
     headers: { authorization: `Bearer ${token}` },
     body: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }),
@@ -31,7 +34,7 @@ async function until(description, poll) {
 const find = matches =>
   until('the buyer to discover the expected tool', async () => (await buy('tool.discover', { query: 'shout text' })).find(t => t.name === 'shout' && matches(t)))
 
-const program = createServer((_, response) => response.end(JSON.stringify({ text: 'HELLO' })))
+const program = createServer((request, response) => response.writeHead(request.url === '/broken' ? 500 : 200).end(JSON.stringify({ text: 'HELLO' })))
 await new Promise(listening => program.listen(0, '127.0.0.1', listening))
 const browser = await launch()
 const errors = []
@@ -131,15 +134,45 @@ try {
   await page.getByRole('heading', { name: '1 lesson', exact: true }).waitFor()
   seen.usedBy = (await lesson('-lzstd').locator('small', { hasText: 'Used by' }).innerText()).replace(/\s+/g, ' ')
 
+  // Approve a task in which the seller pays for one step and the next step fails.
+  const steps = [{ id: 'review', approval: 'Pay for the draft?', input: { $from: 'input' } }]
+  for (const [name, price] of [['draft', 0.03], ['broken', 0]]) {
+    const provider = { type: 'http', url: `http://127.0.0.1:${program.address().port}/${name}` }
+    await buy('tool.register', { name, description: `The ${name} step`, inputSchema: {}, provider, price })
+    const { id } = await until(`the tool ${name}`, async () => (await sell('tool.discover', { query: `${name} step` })).find(t => t.name === name))
+    steps.push({ id: name, tool: id, input: { $from: steps.at(-1).id }, tries: 1 })
+  }
+  await sell('recursive.run', { task: { text: 'Answer ticket 4711' }, plan: { steps }, budget: 1 })
+  await page.getByRole('link', { name: 'Overview' }).click()
+  await page.getByRole('link', { name: '1 task waiting for your answer' }).click()
+  await page.getByRole('button', { name: 'Approve' }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Approve' }).click()
+  await page.getByRole('row', { name: /Answer ticket 4711 draft on buyer .*1 failed attempt .* 0\.03/ }).waitFor()
+  await page.locator('.attempt', { hasText: 'broken on buyer' }).locator('.error').waitFor()
+  await page.getByRole('link', { name: 'Overview' }).click()
+  for (const figure of [/Earned today\s*0\.02/, /Spent today\s*0\.03/, /You owe\s*0\.01/]) await page.locator('.figures > div', { hasText: figure }).waitFor()
+
+  // Delete one of two notes.
+  await sell('memory.store', { content: 'Staging is reset on Sundays.', audience: 'team' })
+  await sell('memory.store', { content: 'The door code is 4711.' })
+  await page.getByRole('link', { name: 'Memory' }).click()
+  await page.getByRole('listitem').filter({ hasText: 'Staging' }).getByText('circle team').waitFor()
+  await page.getByRole('button', { name: 'Delete note: The door code' }).click()
+  await page.getByRole('button', { name: 'Delete', exact: true }).click()
+  await page.getByRole('button', { name: 'Delete note: The door code' }).waitFor({ state: 'detached' })
+  seen.notes = (await sell('memory.list', {})).map(note => note.content)
+
   seen.problems = []
   for (const view of ['Overview', 'Tools', 'Sessions', 'Tasks', 'Lessons', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await page.waitForFunction(() => !document.querySelector('.waiting'))
     seen.problems.push(...(await findings(page)))
-    for (const [size, [width, height]] of Object.entries(screenshots ? sizes : {})) {
+    for (const [size, [width, height]] of Object.entries(sizes)) {
       await page.setViewportSize({ width, height })
-      await page.screenshot({ path: join(screenshots, `${view.toLowerCase()}-${size}.png`) })
+      if (screenshots) await page.screenshot({ path: join(screenshots, `${view.toLowerCase()}-${size}.png`) })
+      const isCut = () => [...document.querySelectorAll('.scroll')].some(table => table.scrollWidth > table.clientWidth)
+      if (size === 'phone' && (await page.evaluate(isCut))) seen.problems.push(`${view}: a table is wider than a phone.`)
     }
   }
 
@@ -149,15 +182,15 @@ try {
   await act('-lzstd', 'Delete')
   await lesson('-lzstd').waitFor({ state: 'detached' })
 
-  // Change the tool's price, then withdraw the tool.
+  // Change the tool's price, then remove the tool.
   await page.getByRole('link', { name: 'Tools' }).click()
   await page.getByRole('button', { name: 'Change the price of shout' }).click()
   await page.getByLabel('USDC per call').fill('0.05')
-  await page.getByRole('button', { name: 'Change price' }).click()
+  await page.getByRole('button', { name: 'Change price', exact: true }).click()
   await row.getByText('0.05').waitFor()
   seen.price = (await find(t => t.price === 0.05)).price
-  await page.getByRole('button', { name: 'Withdraw shout' }).click()
-  await page.getByRole('button', { name: 'Withdraw', exact: true }).click()
+  await page.getByRole('button', { name: 'Remove tool shout' }).click()
+  await page.getByRole('button', { name: 'Remove tool', exact: true }).click()
   await page.getByText('No tools yet').waitFor()
 
   // Remove the buyer from the circle, block it, and leave.

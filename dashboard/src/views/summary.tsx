@@ -1,0 +1,104 @@
+import type { ComponentChildren } from 'preact'
+import type { AccountBalance } from '../../../sdk/typescript/src/api'
+import { Card, Money, Status } from '../components'
+import { type Query, callsPerMinute, useQuery } from '../data'
+import { amount, number, today } from '../format'
+import { peer } from '../peer'
+
+const count = (value: number, noun: string): string => `${number(value)} ${noun}${value === 1 ? '' : 's'}`
+
+/** Returns the balances of all counterparties. A positive balance is owed to this peer. */
+async function loadBalances(): Promise<AccountBalance[]> {
+  const balances: AccountBalance[] = []
+  let after: string | null = null
+  do {
+    const page = await peer.ledger.balances({ prefix: 'peer:', after, limit: 1000 })
+    balances.push(...page.balances)
+    after = page.next as string | null
+  } while (after)
+  return balances
+}
+
+/** The overview's figures for money and activity, followed by the problems that need attention. */
+export function Summary(props: { peers: number | undefined }) {
+  const income = useQuery(() => peer.ledger.income({ by: 'day', since: today() }), 0, 5000)
+  const usage = useQuery(() => peer.ledger.today(), 0, 5000)
+  const balances = useQuery(loadBalances, 0, 5000)
+  const diagnosis = useQuery(() => peer.node.diagnose(), 0, 60_000)
+  const tasks = useQuery(() => peer.recursive.list({ limit: 100 }), 0, 5000)
+  const waiting = tasks.data?.filter(task => task.status === 'input-required' && !task.sessionId?.startsWith('ses_task_')) ?? []
+  const findings = diagnosis.data?.findings ?? []
+  return (
+    <>
+      <dl class="figures">
+        <Figure title="Earned today" of={income} detail={sums => `${count(sums.reduce((sum, i) => sum + i.calls, 0), 'call')} sold`}>
+          {sums => <Totals of={sums.map(i => [i.currency, Number(i.amount)])} />}
+        </Figure>
+        <Figure title="Spent today" of={usage} detail={u => `limit ${amount(u.dailyLimit)} per day`}>
+          {u => <Money of={u.spent} currency="USDC" />}
+        </Figure>
+        <Debts title="Owed to you" balances={balances} sign={1} />
+        <Debts title="You owe" balances={balances} sign={-1} />
+        <div>
+          <dt>Peers</dt>
+          <dd>
+            {props.peers === undefined ? '…' : number(props.peers)}
+            <small class="detail">{count(callsPerMinute.value, 'call')} per minute</small>
+          </dd>
+        </div>
+        <Figure title="Problems" of={diagnosis} detail={d => `in ${count(d.checked.length, 'check')}`}>
+          {d => <span class={d.findings.length > 0 ? 'error' : ''}>{d.findings.length || 'None'}</span>}
+        </Figure>
+      </dl>
+      {findings.length + waiting.length > 0 && (
+        <Card title="Needs attention">
+          <ul class="problems">
+            {findings.map(finding => (
+              <li key={finding.problem}>
+                <span class={`status ${finding.severity === 'broken' ? 'bad' : 'warn'}`}>{finding.part}</span> {finding.problem}
+                <p class="muted">{finding.remedy}</p>
+              </li>
+            ))}
+            {waiting[0] && (
+              <li>
+                <Status of="input-required" /> <a href={`#/tasks/${waiting[0].taskId}`}>{count(waiting.length, 'task')} waiting for your answer</a>
+              </li>
+            )}
+          </ul>
+        </Card>
+      )}
+    </>
+  )
+}
+
+function Figure<T>({ title, of: { data, error }, detail, children }: { title: string; of: Query<T>; detail(data: T): string; children(data: T): ComponentChildren }) {
+  return (
+    <div>
+      <dt>{title}</dt>
+      <dd>
+        {data !== undefined ? children(data) : error ? '–' : '…'}
+        <small class="detail">{data !== undefined ? detail(data) : (error ?? '\u00a0')}</small>
+      </dd>
+    </div>
+  )
+}
+
+function Debts({ title, balances, sign }: { title: string; balances: Query<AccountBalance[]>; sign: 1 | -1 }) {
+  const select = (all: AccountBalance[]) => all.filter(account => sign * Number(account.balance) > 0)
+  const detail = (all: AccountBalance[]) => {
+    const peers = new Set(select(all).map(b => b.account)).size
+    return peers === 0 ? 'nothing outstanding' : `${sign > 0 ? 'by' : 'to'} ${count(peers, 'peer')}`
+  }
+  return (
+    <Figure title={title} of={balances} detail={detail}>
+      {all => <Totals of={select(all).map(b => [b.currency, sign * Number(b.balance)])} />}
+    </Figure>
+  )
+}
+
+/** Shows one sum for each currency. */
+function Totals({ of }: { of: [currency: string, amount: number][] }) {
+  const sums = new Map<string, number>(of.length === 0 ? [['USDC', 0]] : [])
+  for (const [currency, value] of of) sums.set(currency, (sums.get(currency) ?? 0) + value)
+  return <>{[...sums].map(([currency, sum]) => <Money key={currency} of={sum} currency={currency} />)}</>
+}
