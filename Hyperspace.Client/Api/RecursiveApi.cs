@@ -53,8 +53,9 @@ public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task) : IReq
 /// <summary>Returns the current state of a task.</summary>
 /// <param name="TaskId">The task ID.</param>
 /// <param name="Wait">Whether to wait until the task ends or has an open question.</param>
+/// <param name="WithInput">Whether to include the task's input in the result.</param>
 [Method("recursive.get"), Repeatable]
-public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false) : IRequest<TaskResult>;
+public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false, bool WithInput = false) : IRequest<TaskResult>;
 
 /// <summary>
 /// Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied
@@ -209,6 +210,7 @@ public sealed record TaskStep(
 /// <param name="Text">The text that the workers returned in addition to a structured output, if any.</param>
 /// <param name="Blocks">The complete output as MCP content blocks. Empty if the output has no files or links.</param>
 /// <param name="ResumedFrom">The ID of the task that this task resumes, if any.</param>
+/// <param name="Input">The task's input. Present only if recursive.get was called with withInput.</param>
 public sealed record TaskResult(
     string TaskId,
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
@@ -224,7 +226,8 @@ public sealed record TaskResult(
     IReadOnlyList<OpenQuestion> Questions,
     string? Text,
     IReadOnlyList<JsonElement> Blocks,
-    string? ResumedFrom
+    string? ResumedFrom,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null
 );
 
 /// <summary>A question that a task's caller must answer.</summary>

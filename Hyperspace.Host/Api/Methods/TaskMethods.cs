@@ -40,9 +40,12 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveGet request, CancellationToken ct) =>
-                    request.Wait
-                        ? ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(new TaskId(request.TaskId)), MaxWaitDuration, ct))
-                        : ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: ct))
+                {
+                    var task = request.Wait
+                        ? await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(new TaskId(request.TaskId)), MaxWaitDuration, ct)
+                        : await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: ct);
+                    return ToApi(task) with { Input = request.WithInput ? ParseJson(task.Request.Input) : null };
+                }
             ),
             ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveResume request, INotificationSink? client, CancellationToken ct) => ResumeAsync(request, client, ct)),
