@@ -1619,7 +1619,7 @@ class StoredMemory(Record):
     refusal: Optional[str]
     """The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it."""
     notice: Optional[str]
-    """Explains how to share a note that stayed private because there is no default circle."""
+    """Explains how to share a note that stayed private because there is no default circle, or that an imported note exists."""
     preview: Optional[NotePreview]
     """The data that would leave this peer, if a preview was requested."""
 
@@ -1706,6 +1706,8 @@ class TaskResult(Record):
     """The complete output as MCP content blocks. Empty if the output has no files or links."""
     resumed_from: Optional[str]
     """The ID of the task that this task resumes, if any."""
+    input: Optional[Any]
+    """The task's input. Present only if recursive.get was called with with_input."""
 
 
 class TaskStepResult(Record):

@@ -993,6 +993,8 @@ export interface MemoryStoreParams {
   preview?: boolean | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle and names the note's project. A public note has no project. */
   folder?: string | null | undefined
+  /** The time at which the note was written, to import a note from memory.export. A note with the same time, session and content is not stored again. */
+  at?: string | null | undefined
 }
 
 /** The parameters of micropayments.channel.close. */
@@ -1125,6 +1127,8 @@ export interface RecursiveGetParams {
   taskId: string
   /** Whether to wait until the task ends or has an open question. Default: false. */
   wait?: boolean | null | undefined
+  /** Whether to include the task's input in the result. Default: false. */
+  withInput?: boolean | null | undefined
 }
 
 /** The parameters of recursive.list. */
@@ -2959,7 +2963,7 @@ export interface StoredMemory {
   audience: string
   /** The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it. */
   refusal?: string | null
-  /** Explains how to share a note that stayed private because there is no default circle. */
+  /** Explains how to share a note that stayed private because there is no default circle, or that an imported note exists. */
   notice?: string | null
   /** The data that would leave this peer, if a preview was requested. */
   preview?: NotePreview | null
@@ -3041,6 +3045,8 @@ export interface TaskResult {
   blocks: unknown[]
   /** The ID of the task that this task resumes, if any. */
   resumedFrom: string | null
+  /** The task's input. Present only if recursive.get was called with withInput. */
+  input?: unknown
 }
 
 /** The status and result of one step of a task. */

@@ -909,6 +909,7 @@ class MemoryMethods(Methods):
         audience: Optional[str] = None,
         preview: Optional[bool] = None,
         folder: Optional[str] = None,
+        at: Optional[str] = None,
     ) -> api.StoredMemory:
         """Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns
         after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available
@@ -927,6 +928,8 @@ class MemoryMethods(Methods):
             False.
         folder: The absolute path of the agent's working directory, which selects the default circle and names the note's project. A
             public note has no project.
+        at: The time at which the note was written, to import a note from memory.export. A note with the same time, session and content
+            is not stored again.
         """
         params = {
             "content": content,
@@ -938,6 +941,7 @@ class MemoryMethods(Methods):
             "audience": audience,
             "preview": preview,
             "folder": folder,
+            "at": at,
         }
         return await self._caller.call("memory.store", params, api.StoredMemory)
 
@@ -1181,13 +1185,14 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id, "error": error}
         return await self._caller.call("recursive.fail", params, api.NotedTask)
 
-    async def get(self, task_id: str, *, wait: Optional[bool] = None) -> api.TaskResult:
+    async def get(self, task_id: str, *, wait: Optional[bool] = None, with_input: Optional[bool] = None) -> api.TaskResult:
         """Returns the current state of a task.
 
         task_id: The task ID.
         wait: Whether to wait until the task ends or has an open question. Default: False.
+        with_input: Whether to include the task's input in the result. Default: False.
         """
-        params = {"taskId": task_id, "wait": wait}
+        params = {"taskId": task_id, "wait": wait, "withInput": with_input}
         return await self._caller.call("recursive.get", params, api.TaskResult)
 
     async def list(
