@@ -71,13 +71,14 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     {
         lock (_storeGate)
         {
-            Flush();
+            // Recording stops first. A message that arrived during the last write would be written to the closed file.
             lock (_pendingGate)
             {
                 _isDisposed = true;
                 _timer.Dispose();
             }
 
+            Flush();
             _store.Dispose();
         }
     }
