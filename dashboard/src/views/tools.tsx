@@ -79,7 +79,7 @@ function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undef
       <td class="number" data-name="Calls sold">{income ? number(income.reduce((sum, i) => sum + i.calls, 0)) : '…'}</td>
       <td class="number" data-name="Earned">{!income ? '…' : income.length === 0 ? '–' : income.map(i => <Money key={i.currency} of={i.amount} currency={i.currency} />)}</td>
       <td class="actions">
-        <button aria-label={`Change the price of ${tool.name}`} onClick={() => setChange({ kind: 'price', tool })}>
+        <button aria-label={`Change price of ${tool.name}`} onClick={() => setChange({ kind: 'price', tool })}>
           Change price
         </button>
         <button aria-label={`Remove tool ${tool.name}`} onClick={() => setChange({ kind: 'remove', tool })}>

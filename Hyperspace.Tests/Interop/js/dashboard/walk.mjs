@@ -184,7 +184,7 @@ try {
 
   // Change the tool's price, then remove the tool.
   await page.getByRole('link', { name: 'Tools' }).click()
-  await page.getByRole('button', { name: 'Change the price of shout' }).click()
+  await page.getByRole('button', { name: 'Change price of shout' }).click()
   await page.getByLabel('USDC per call').fill('0.05')
   await page.getByRole('button', { name: 'Change price', exact: true }).click()
   await row.getByText('0.05').waitFor()
