@@ -43,6 +43,7 @@ internal sealed class A2aException(A2aError error, string message) : Exception(m
             refusal.Code switch
             {
                 ErrorCodes.NotFound => A2aError.TaskNotFound,
+                ErrorCodes.OperationDenied => A2aError.UnsupportedOperation,
                 ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.Conflict => A2aError.InvalidParams,
                 _ => A2aError.Internal,
             },
