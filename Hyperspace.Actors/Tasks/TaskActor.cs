@@ -58,7 +58,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
         Command<TaskCommands.UpdateCost>(_ => Execute(_execution.UpdateCost()));
         Command<CostRead>(m => Execute(m.Cost.Value is { } cost ? _execution.OnCostRead(cost) : _execution));
-        Command<StepDue>(m => Execute(_execution.OnStepDue(m.StepId, m.Attempt)));
+        Command<StepDue>(m => Execute(_execution.OnStepDue(m.StepId, m.Attempt, Now)));
         Command<AlternativeSearched>(m => Execute(_execution.OnAlternativeSearched(m.StepId, m.Attempt, m.IsFound, Now)));
         Command<CallEnded>(m => Execute(_execution.OnCallEnded(m.StepId, m.Attempt, m.Reply, Now)));
         Command<TaskMessages.Resume>(_ =>

@@ -17,7 +17,7 @@ public partial class TaskExecutionDecisionTests
     {
         var task = Driver.Funded().Route(First);
         Assert.Equal(TimeSpan.FromMinutes(30), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
-        Assert.Equal(First.Worker, Assert.Single(task.Wait(1800).Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.FindAlternative>().Excluded));
+        Assert.Equal(First.Worker, Assert.Single(task.Wait(1800).Do(t => t.OnStepDue(Step, 1, task.Now)).Single<TaskEffects.FindAlternative>().Excluded));
         task.Do(t => t.OnAlternativeSearched(Step, 1, isFound: false, task.Now));
         Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 1, TimeSpan.FromMinutes(15)), Assert.Single(task.Effects));
 
@@ -29,12 +29,21 @@ public partial class TaskExecutionDecisionTests
     }
 
     [Fact]
+    public void Slow_worker_keeps_the_step_while_it_reports_progress()
+    {
+        var task = Driver.Funded().Route(First).Do(t => t.OnProgressed(Step, First.Worker!.Value.Value.Split('/')[0], "half done"));
+        task.Wait(1800).Do(t => t.OnStepDue(Step, 1, task.Now));
+        Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 1, TimeSpan.FromMinutes(15)), Assert.Single(task.Effects));
+        task.Wait(900).Do(t => t.OnStepDue(Step, 1, task.Now)).Single<TaskEffects.FindAlternative>();
+    }
+
+    [Fact]
     public void Step_timeout_of_a_plan_applies_without_another_worker_and_claims_the_refund_from_an_unreachable_one()
     {
         var task = Driver.Begun(Request with { Plan = """{"steps":[{"id":"task","tool":"first/sum","timeoutMs":4000,"tries":1}]}""" });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First);
         Assert.Equal(TimeSpan.FromSeconds(4), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
-        task.Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.EndCall>();
+        task.Do(t => t.OnStepDue(Step, 1, task.Now)).Single<TaskEffects.EndCall>();
         task.Do(t => t.OnCallEnded(Step, 1, Error(ErrorCodes.PeerUnreachable), task.Now)).Single<TaskEffects.Abandon>();
         Assert.Contains("did not finish within 4000 ms", task.State.Ended?.Error?.Message, StringComparison.Ordinal);
     }

@@ -121,7 +121,7 @@ internal sealed partial record TaskExecution
     /// <summary>Records a progress report. Reports from any peer other than the step's worker are ignored.</summary>
     public TaskExecution OnProgressed(string stepId, string peer, string progress) =>
         ActiveSteps.TryGetValue(stepId, out var active) && State!.GetStep(stepId).Worker?.Value.StartsWith(peer + "/", StringComparison.Ordinal) == true
-            ? WithActive(stepId, active with { Progress = progress }).Emit(new TaskEffects.NotifyWatchers())
+            ? WithActive(stepId, active with { Progress = progress, ProgressedAttempt = State.GetStep(stepId).Attempt }).Emit(new TaskEffects.NotifyWatchers())
             : this;
 
     private TaskExecution StartSteps(DateTimeOffset now)
@@ -240,6 +240,9 @@ internal sealed partial record TaskExecution
         public ImmutableHashSet<ToolId> Declined { get; init; } = [];
 
         public string? Progress { get; init; }
+
+        /// <summary>The attempt that has reported progress since its timeout was last extended, or 0 if there is none.</summary>
+        public int ProgressedAttempt { get; init; }
 
         /// <summary>The attempt that has timed out and whose call is being ended, or 0 if there is none.</summary>
         public int EndingAttempt { get; init; }

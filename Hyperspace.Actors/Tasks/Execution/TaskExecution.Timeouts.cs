@@ -32,10 +32,11 @@ internal sealed partial record TaskExecution
         return State.GetRunningSteps().Where(step => ActiveSteps.ContainsKey(step.Step.Id)).Aggregate(overdue, (task, step) => task.EndCall(step));
     }
 
-    /// <summary>Handles the timeout of an attempt. The default timeout applies only if another worker can take over, so a search comes first.</summary>
-    public TaskExecution OnStepDue(string stepId, int attempt) =>
+    /// <summary>Handles the timeout of an attempt. The default timeout applies only if the worker reported no progress and another can take over.</summary>
+    public TaskExecution OnStepDue(string stepId, int attempt, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is not { } step || IsEnding(step) ? this
         : step.Step.Timeout is not null ? EndCall(step)
+        : ActiveSteps[stepId].ProgressedAttempt == attempt ? WithActive(stepId, ActiveSteps[stepId] with { ProgressedAttempt = 0 }).StartTimeout(step, now)
         : Emit(new TaskEffects.FindAlternative(step, step.FailedWorkers.Add(step.Worker!.Value)));
 
     /// <summary>Ends an attempt that has exceeded the default timeout if another worker was found. Otherwise extends the timeout.</summary>
