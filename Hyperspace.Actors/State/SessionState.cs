@@ -152,9 +152,12 @@ internal sealed partial record SessionState
             AwaitsRefunds = !Refundable.IsEmpty,
         };
 
-    // A task reports only its final cost, because it does not persist the amount that it charged.
+    // A task reports only its final cost, because it does not persist the amount that it charged. An unknown task reports no cost, which is no refund.
     private static Amount GetRefund(PaymentStatus payment, string channelKey, Amount charged) =>
-        channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal) && payment.Cost.Currency == charged.Currency && payment.Cost <= charged
+        channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
+        && payment.Outcome == PaymentOutcome.Accepted
+        && payment.Cost.Currency == charged.Currency
+        && payment.Cost <= charged
             ? charged - payment.Cost
             : payment.Refunded;
 
