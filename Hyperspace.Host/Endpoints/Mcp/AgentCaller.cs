@@ -21,4 +21,8 @@ internal sealed record AgentCaller(
     decimal Budget = AgentRunCache.DefaultBudget,
     string? CallId = null,
     string? Folder = null
-);
+)
+{
+    /// <summary>The value that distinguishes this client's canceled calls from those of other clients.</summary>
+    public string Client { get; init; } = "";
+}

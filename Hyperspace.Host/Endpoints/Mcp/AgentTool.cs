@@ -65,7 +65,7 @@ internal abstract class AgentTool : McpServerTool
                 : Caller.RunId;
         var parameters = JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
         var (requests, signature) = (request.Services!.GetRequiredService<CanceledRequests>(), $"{runId} {ProtocolTool.Name} {parameters.GetRawText()}");
-        var canceled = tracksCancellation ? requests.Take(Caller.RunId, signature) : null;
+        var canceled = tracksCancellation ? requests.Take(Caller.Client, signature) : null;
         var run = canceled?.Run
             ?? Caller.Runs.GetOrCreate(runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(), Caller.Budget);
         CallToolResult result;
@@ -74,7 +74,7 @@ internal abstract class AgentTool : McpServerTool
             Task<CallToolResult> StartAsync() =>
                 tracksCancellation
                     ? requests.RunAsync(
-                        new(Caller.RunId, request.JsonRpcRequest.Id.ToString(), signature, run),
+                        new(Caller.Client, request.JsonRpcRequest.Id.ToString(), signature, run),
                         canceled,
                         token => execute(run, parameters, IsResumable ? token : CancellationToken.None),
                         cancellationToken

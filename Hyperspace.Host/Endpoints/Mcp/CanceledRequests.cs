@@ -24,8 +24,8 @@ internal sealed class CanceledRequests(TimeProvider time)
 
     /// <summary>Applies the cancellation that an HTTP request may contain. The SDK cannot do this, because a stateless server has no list of calls.</summary>
     /// <param name="request">The request. Its body is not consumed.</param>
-    /// <param name="client">The run ID in the request's headers, if any.</param>
-    public async Task InspectAsync(HttpRequest request, string? client)
+    /// <param name="client">The client's identity, as in <see cref="AgentCaller.Client"/>.</param>
+    public async Task InspectAsync(HttpRequest request, string client)
     {
         if (request.ContentLength > MaxNotificationBytes)
         {
@@ -42,9 +42,9 @@ internal sealed class CanceledRequests(TimeProvider time)
     }
 
     /// <summary>Removes and returns the canceled call that a new call repeats, or returns null if there is none.</summary>
-    /// <param name="client">The run ID in the request's headers, if any.</param>
+    /// <param name="client">The client's identity, as in <see cref="AgentCaller.Client"/>.</param>
     /// <param name="signature">The tool's name and arguments.</param>
-    public TrackedCall? Take(string? client, string signature)
+    public TrackedCall? Take(string client, string signature)
     {
         lock (_gate)
         {
@@ -142,11 +142,11 @@ internal sealed class CanceledRequests(TimeProvider time)
         }
     }
 
-    private void Cancel(string? client, string requestId)
+    private void Cancel(string client, string requestId)
     {
         lock (_gate)
         {
-            // Clients without a run header can use the same request ID, and none of them may cancel another's call.
+            // Clients with identical headers can use the same request ID. If it is ambiguous, no running call is canceled.
             var matches = _calls.FindAll(call => (call.Client, call.RequestId) == (client, requestId) && !IsExpired(call));
             var canceled = matches.FindAll(call => call.EndedAt is null) switch
             {
@@ -163,14 +163,14 @@ internal sealed class CanceledRequests(TimeProvider time)
         && time.GetElapsedTime(ended) > (call.Canceled.Task.IsCompleted ? ApiLimits.InterruptedCallRetention : LateCancellationWindow);
 
     /// <summary>A tool call of an MCP client.</summary>
-    /// <param name="client">The run ID in the request's headers, if any.</param>
+    /// <param name="client">The client's identity, as in <see cref="AgentCaller.Client"/>.</param>
     /// <param name="requestId">The JSON-RPC ID of the request.</param>
     /// <param name="signature">The tool's name and arguments.</param>
     /// <param name="run">The run that the call belongs to.</param>
-    internal sealed class TrackedCall(string? client, string requestId, string signature, AgentRun run)
+    internal sealed class TrackedCall(string client, string requestId, string signature, AgentRun run)
     {
-        /// <summary>The run ID in the request's headers, if any.</summary>
-        public string? Client => client;
+        /// <summary>The client's identity, as in <see cref="AgentCaller.Client"/>.</summary>
+        public string Client => client;
 
         /// <summary>The JSON-RPC ID of the request.</summary>
         public string RequestId => requestId;

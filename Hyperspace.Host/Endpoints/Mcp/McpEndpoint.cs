@@ -79,7 +79,7 @@ internal static class McpEndpoint
             .AddEndpointFilter(
                 async (call, next) =>
                 {
-                    await requests.InspectAsync(call.HttpContext.Request, GetHeader(call.HttpContext, RunHeader));
+                    await requests.InspectAsync(call.HttpContext.Request, IdentifyClient(call.HttpContext));
                     return await next(call);
                 }
             );
@@ -99,7 +99,10 @@ internal static class McpEndpoint
                 : AgentRunCache.DefaultBudget,
             GetHeader(context, CallHeader),
             GetHeader(context, FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
-        );
+        )
+        {
+            Client = IdentifyClient(context),
+        };
         var pinned = await services
             .GetRequiredService<PinnedToolResolver>()
             .ResolveAsync(GetHeader(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
@@ -123,6 +126,11 @@ internal static class McpEndpoint
             ReadResourceHandler = (request, ct) => traces.ReadAsync(request.Params!.Uri, ct),
         };
     }
+
+    // A stateless server has no session ID, so the headers that a client sends with every request identify it.
+    private static string IdentifyClient(HttpContext context) =>
+        $"{GetHeader(context, RunHeader) ?? context.Request.Headers.UserAgent.ToString()}\n{GetHeader(context, BudgetHeader)}\n"
+        + GetHeader(context, FolderHeader, MaxPinCharacters);
 
     private static string? GetHeader(HttpContext context, string name, int maxLength = AgentRunCache.MaxIdCharacters) =>
         context.Request.Headers[name].ToString() is { Length: > 0 } value && value.Length <= maxLength ? value : null;

@@ -159,6 +159,8 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
 
         // A cancellation that crosses the response means that the client discarded the result. A client without a run header then also lacks its run ID.
         await using var unnamed = await ConnectAsync(null);
+        await using var otherRun = await ConnectAsync(_run + "-other");
+        await using var otherProgram = await ConnectAsync(null, userAgent: "other/1");
         var served = 2;
         foreach (var sender in new[] { client, unnamed })
         {
@@ -173,8 +175,14 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
                 }
             );
             await sender.SendNotificationAsync(NotificationMethods.CancelledNotification, new CancelledNotificationParams { RequestId = id });
+            var canceled = ++served;
+            foreach (var other in new[] { otherRun, otherProgram })
+            {
+                Assert.StartsWith($"served {++served}\n", await CallSuccessfullyAsync(other, "call_tool", arguments), StringComparison.Ordinal);
+            }
+
             var repeat = await CallSuccessfullyAsync(sender, "call_tool", arguments);
-            Assert.StartsWith($"served {++served}\n", repeat, StringComparison.Ordinal);
+            Assert.StartsWith($"served {canceled}\n", repeat, StringComparison.Ordinal);
             Assert.Contains("Nothing was run or paid again", repeat, StringComparison.Ordinal);
             Assert.StartsWith($"served {++served}\n", await CallSuccessfullyAsync(sender, "call_tool", arguments), StringComparison.Ordinal);
         }
@@ -380,9 +388,9 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         return text;
     }
 
-    private Task<McpClient> ConnectAsync(string? run, string? pins = null)
+    private Task<McpClient> ConnectAsync(string? run, string? pins = null, string userAgent = "tests/1")
     {
-        var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {_buyer.Token}" };
+        var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {_buyer.Token}", ["User-Agent"] = userAgent };
         if (run is not null)
         {
             headers[McpEndpoint.RunHeader] = run;
