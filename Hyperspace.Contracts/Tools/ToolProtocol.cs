@@ -285,6 +285,9 @@ public static class ToolCommands
         /// </summary>
         public bool CancelsEarlierCall { get; init; }
 
+        /// <summary>Whether <see cref="CancelsEarlierCall"/> lets a paid tool finish if its provider does not refund.</summary>
+        public bool KeepsChargedRun { get; init; }
+
         /// <summary>Whether a remote provider must fail and refund the call instead of returning a result that the size limit cut.</summary>
         public bool RequiresCompleteResult { get; init; }
 

@@ -350,6 +350,7 @@ internal sealed partial class RemoteToolCall(InvocationServices services, ToolCo
             Agreed = voucher is null ? null : ToolDescriptors.ToWire(new ToolPrice(price)),
             ToEnd = Command.IdempotencyKey is not null,
             Cancel = cancel,
+            KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
             WantsProgress = OnProgress is not null && !cancel,
         };

@@ -260,8 +260,11 @@ internal sealed partial class ToolInvokeHandler(
         {
             if (request.Cancel)
             {
-                paidRuns.Cancel(key);
                 freeRuns.Cancel(key);
+                if (calls.RefundsFailedCalls || !request.KeepIfCharged)
+                {
+                    paidRuns.Cancel(key);
+                }
             }
         }
 

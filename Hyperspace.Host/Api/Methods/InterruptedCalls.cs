@@ -17,6 +17,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
 {
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxSuspension = TimeSpan.FromDays(7);
 
     private readonly Lock _gate = new();
     private readonly List<Call> _interrupted = [];
@@ -101,12 +102,23 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
     }
 
-    private Task<InvocationResult> AskAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Tools, InvocationResult>(
-            onProgress is null ? invoke : new InvokeWithProgress(invoke, onProgress),
-            invoke.Timeout + TimeoutMargin,
-            cancellationToken
-        );
+    private async Task<InvocationResult> AskAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
+    {
+        using var ask = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        object command = onProgress is null ? invoke : new InvokeWithProgress(invoke, onProgress);
+        var result = actors.AskAsync<ActorKeys.Tools, InvocationResult>(command, MaxSuspension, ask.Token);
+
+        // The margin has its own timer, so that a process that was suspended at the deadline has time to fetch the result.
+        await ((Task)result).WaitAsync(invoke.Timeout, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)result).WaitAsync(TimeoutMargin, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (result.IsCompleted)
+        {
+            return await result;
+        }
+
+        await ask.CancelAsync();
+        throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.Timeout, "The call timed out. Check the session's trace for the outcome."));
+    }
 
     /// <summary>Waits until a call has ended. If the client gives up first, retains the call and throws.</summary>
     private async Task WaitAsync(Call call, CancellationToken cancellationToken)
@@ -200,9 +212,10 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
             {
                 (await actors.GetAsync<ActorKeys.Tools>(Stopping)).Tell(new ToolCommands.Abort(call.Command.SessionId, id), ActorRefs.NoSender);
             }
-            else
+            else if (AddWaiting((call.Command.SessionId.Value, call.Command.IdempotencyKey!), 0) == 0)
             {
-                await AskAsync(call.Command with { CancelsEarlierCall = true, Timeout = CancelTimeout }, onProgress: null, Stopping);
+                // A repeat that arrived just before the call was retained did not find it, but is counted as waiting.
+                await AskAsync(call.Command with { CancelsEarlierCall = true, KeepsChargedRun = true, Timeout = CancelTimeout }, onProgress: null, Stopping);
             }
 
             return true;

@@ -242,12 +242,13 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private async Task<Dto.TaskResult> WaitAsync(TaskView task, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var (taskId, timeout) = (task.Id, task.Request.Timeout);
+        var taskId = task.Id;
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
         var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
         try
         {
-            return ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), timeout + TimeoutMargin, cancellationToken));
+            // The task enforces its deadline. A timer of similar length would expire first if this process is suspended, and hide the paid result.
+            return ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), MaxWaitDuration + TimeoutMargin, cancellationToken));
         }
         finally
         {
