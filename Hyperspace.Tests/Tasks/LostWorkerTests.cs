@@ -81,7 +81,7 @@ public sealed class LostWorkerTests : IAsyncLifetime
         Assert.Equal(isCircle ? 0m : 0.01m, (await first.Api.CallAsync("ledger.today"))!["strangerCreditUsed"]!.GetValue<decimal>());
     }
 
-    private static async Task SignalAsync(string signal, ChildPeer peer)
+    internal static async Task SignalAsync(string signal, ChildPeer peer)
     {
         using var kill = Process.Start("sh", ["-c", $"kill {signal} {peer.ProcessId.ToString(CultureInfo.InvariantCulture)}"]);
         await kill.WaitForExitAsync();

@@ -3,7 +3,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;
@@ -23,13 +25,14 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
     private const decimal Price = 0.001m;
     private string _session = "";
     private decimal _earned;
+    private decimal _paid;
 
     public async Task InitializeAsync()
     {
         await CallAsync(buyer, "node.connect", new { multiaddr = seller.Peer.Address.ToString() });
         await CallAsync(buyer, "trust.set", new { peerId = seller.Peer.PeerId });
         _session = (string)(await CallAsync(buyer, "state.begin", new { budget = new { max = 1 } }))["id"]!;
-        _earned = await GetEarnedAsync();
+        (_earned, _paid) = (await GetEarnedAsync(), await GetPaidAsync());
     }
 
     public Task DisposeAsync() => Task.CompletedTask;
@@ -162,6 +165,133 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
         await WaitForSpentAsync(Price);
     }
 
+    [ThoroughFact]
+    public async Task Idle_worker_takes_over_from_a_hung_worker_that_is_not_paid()
+    {
+        await using var hung = await TaskAgent.ServeAsync(
+            seller.Peer.Api,
+            seller.Peer.Token,
+            "shared",
+            (_, _) => Task.FromResult<JsonNode?>(null),
+            (double)Price
+        );
+        var plan = new
+        {
+            steps = new[]
+            {
+                new
+                {
+                    id = "a",
+                    taskType = "shared",
+                    timeoutMs = CountingTool.ShortDeadlineMs,
+                },
+            },
+        };
+        var run = CallAsync(
+            buyer,
+            "recursive.run",
+            new
+            {
+                task = "x",
+                sessionId = _session,
+                plan,
+            }
+        );
+        await Eventually.TrueAsync(() => !hung.Tasks.IsEmpty);
+        await using var idle = await TaskAgent.ServeAsync(buyer.Api, buyer.Token, "shared", (_, _) => Task.FromResult<JsonNode?>("idle"));
+        var task = await run;
+        Assert.Equal("idle", (string?)task["output"]);
+        await Eventually.TrueAsync(() => !hung.Cancelled.IsEmpty);
+        await WaitForSpentAsync(0, task);
+    }
+
+    [ThoroughFact]
+    public async Task Buyer_that_is_suspended_past_the_deadline_gets_the_answer_that_it_paid_for()
+    {
+        var directory = Directory.CreateTempSubdirectory("hyperspace-suspended-");
+        try
+        {
+            await using var sleeper = await ChildPeer.StartAsync(new ChildPeerOptions("sleeper", directory.FullName), CancellationToken.None);
+            await sleeper.Api.CallAsync("node.connect", new JsonObject { ["multiaddr"] = seller.Peer.Address.ToString() });
+            await sleeper.Api.CallAsync("trust.set", new JsonObject { ["peerId"] = seller.Peer.PeerId });
+            var answer = new TaskCompletionSource<JsonNode?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            await using var agent = await TaskAgent.ServeAsync(
+                seller.Peer.Api,
+                seller.Peer.Token,
+                "nap",
+                (self, _) => self.Tasks.Count == 1 ? Task.FromResult<JsonNode?>("first") : answer.Task,
+                (double)Price
+            );
+
+            // The first task finds the worker and opens the channel, so that the second starts well before its deadline.
+            await RunAsync(HangGuard.Milliseconds);
+            var run = RunAsync(CountingTool.ShortDeadlineMs);
+            await Eventually.TrueAsync(() => agent.Tasks.Count == 2);
+            await LostWorkerTests.SignalAsync("-STOP", sleeper);
+            try
+            {
+                // The deadline must pass on the clock of the suspended process, which no test can advance.
+                answer.SetResult("paid");
+                await Task.Delay(CountingTool.ShortDeadlineMs);
+            }
+            finally
+            {
+                await LostWorkerTests.SignalAsync("-CONT", sleeper);
+            }
+
+            var task = (await run)!;
+            Assert.Equal(("paid", Price, 2), ((string?)task["output"], (decimal)task["spent"]!, agent.Tasks.Count));
+            Assert.Equal(_earned + (2 * Price), await GetEarnedAsync());
+
+            Task<JsonNode?> RunAsync(int timeoutMs) =>
+                sleeper.Api.CallAsync(
+                    "recursive.run",
+                    new JsonObject
+                    {
+                        ["task"] = "x",
+                        ["taskType"] = "nap",
+                        ["budget"] = Price,
+                        ["timeoutMs"] = timeoutMs,
+                    }
+                );
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+
+    [ThoroughFact]
+    public async Task Provider_without_refunds_finishes_a_call_that_is_not_repeated_in_time()
+    {
+        var provider = new PaidPeerFixture { Peer = new() { Configure = options => options with { RefundsFailedCalls = false } } };
+        await provider.InitializeAsync();
+        try
+        {
+            await using var payer = await HostilePeer.StartAsync();
+            await payer.DialAsync(provider.Peer.Address.ToString());
+            var (terms, _) = await payer.OpenAsync(provider.PeerId, provider.Terms);
+            var request = new ToolInvocation
+            {
+                RequestId = "r",
+                Tool = "count",
+                Params = "{}",
+            };
+            using var gate = provider.Tool.Close();
+            var call = payer.InvokeAsync(provider.PeerId, new ToolInvocation(request) { Voucher = payer.Sign(terms, HostilePeer.Price) });
+            await gate.Reached;
+
+            // Without a voucher, the provider applies the cancellation and responds without waiting for the run.
+            await payer.InvokeAsync(provider.PeerId, new ToolInvocation(request) { Cancel = true, KeepIfCharged = true });
+            gate.Open();
+            Assert.True((await call)[^1].Outcome.Ok);
+        }
+        finally
+        {
+            await provider.DisposeAsync();
+        }
+    }
+
     [Fact]
     public async Task Task_that_times_out_is_refunded()
     {
@@ -231,7 +361,7 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
         await Eventually.TrueAsync(() => IsCountedAsync("hanging"));
         await CallAsync(buyer, "recursive.cancel", new { taskId = (string)task["taskId"]! });
         await Eventually.TrueAsync(() => IsCountedAsync("cancelled"));
-        _earned += polls * Price;
+        (_earned, _paid) = (_earned + (polls * Price), _paid + (polls * Price));
         await WaitForSpentAsync(0, task);
 
         // Each poll has its own session, because a session refuses repeated calls.
@@ -261,16 +391,20 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
 
     private Task<JsonNode> GetSessionAsync() => CallAsync(buyer, "state.get", new { sessionId = _session });
 
+    private async Task<decimal> GetPaidAsync() =>
+        -(await CallAsync(buyer, "ledger.balances", new { prefix = "peer:" }))["balances"]!.AsArray().Sum(account => (decimal)account!["balance"]!);
+
     private async Task<decimal> GetEarnedAsync() =>
         (await CallAsync(seller.Peer, "micropayments.channel.list", new { })).AsArray().Sum(channel => (decimal)channel!["spent"]!);
 
-    /// <summary>Waits until the buyer's session, the seller's channel and the task agree on the amount.</summary>
+    /// <summary>Waits until the buyer's session and ledger, the seller's channel and the task agree on the amount.</summary>
     private async Task WaitForSpentAsync(decimal amount, JsonNode? task = null)
     {
         await Eventually.PollAsync(GetSessionAsync, session =>
             ((decimal)session["budget"]!["spent"]!, (decimal)session["budget"]!["reserved"]!) == (amount, 0)
         );
         await Eventually.PollAsync(GetEarnedAsync, earned => earned == _earned + amount);
+        await Eventually.PollAsync(GetPaidAsync, paid => paid == _paid + amount);
         if (task is not null)
         {
             await Eventually.PollAsync(
