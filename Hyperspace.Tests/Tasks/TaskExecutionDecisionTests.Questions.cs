@@ -75,7 +75,7 @@ public partial class TaskExecutionDecisionTests
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Wait(3).Reply(WhichCity);
         var left = Request.Timeout - TimeSpan.FromSeconds(3);
         Assert.Equal(left + TaskLimits.MaxTimeoutPause, task.Single<TaskEffects.ScheduleDeadline>().Delay);
-        Assert.Empty(task.Wait(1).Do(t => t.OnStepDue(Step, 1)).Effects);
+        Assert.Empty(task.Wait(1).Do(t => t.OnStepDue(Step, 1, task.Now)).Effects);
         Assert.Empty(task.Do(t => t.OnWorkerLost(Step, 1)).Effects);
 
         task.Wait(7200).Restart();
@@ -85,7 +85,7 @@ public partial class TaskExecutionDecisionTests
         Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 2, TimeSpan.FromSeconds(4)), task.Single<TaskEffects.ScheduleStepTimeout>());
 
         // Only the call that carries the answer is ended and refunded.
-        Assert.Equal(2, task.Do(t => t.OnStepDue(Step, 2)).Single<TaskEffects.EndCall>().Step.Attempt);
+        Assert.Equal(2, task.Do(t => t.OnStepDue(Step, 2, task.Now)).Single<TaskEffects.EndCall>().Step.Attempt);
         Assert.Equal(WhichCity.Cost, task.Do(t => t.OnCallEnded(Step, 2, Stopped, task.Now)).State.Cost);
     }
 
