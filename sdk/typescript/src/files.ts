@@ -26,22 +26,27 @@ export function filesOf(result: { blocks: readonly unknown[] }): ResultFile[] {
   })
 }
 
-/** Converts a function's result to MCP content blocks if it is a file, or an array of files and strings. Returns undefined for any other result. */
+/** Converts a function's result to MCP content blocks if it is a file, a link, or an array of these and strings. Otherwise returns undefined. */
 export async function blocksOf(result: unknown): Promise<object[] | undefined> {
   const parts = [result].flat().map(part => (part instanceof Uint8Array ? new Blob([part]) : part))
-  if (!parts.some(part => part instanceof Blob)) {
+  // Beside JSON data, a URL is serialized as a string.
+  const hasLinks = parts.some(part => part instanceof URL) && parts.every(part => part instanceof URL || typeof part === 'string')
+  if (!hasLinks && !parts.some(part => part instanceof Blob)) {
     // Serializing throws for a file that is nested in data.
     JSON.stringify(result, (_, value) => (value instanceof Blob ? rejectMixed() : value))
     return undefined
   }
-  return Promise.all(parts.map(part => (part instanceof Blob ? blockOf(part) : typeof part === 'string' ? { type: 'text', text: part } : rejectMixed())))
+  return Promise.all(parts.map(blockOf))
 }
 
 function rejectMixed(): never {
   throw new TypeError('A result cannot mix files and JSON data. Return a file, or an array of files and strings.')
 }
 
-async function blockOf(file: Blob & { name?: string }): Promise<object> {
+async function blockOf(part: unknown): Promise<object> {
+  if (typeof part === 'string') return { type: 'text', text: part }
+  if (part instanceof URL) return { type: 'resource_link', uri: part.href, name: nameIn(part.href) || part.host }
+  const file: Blob & { name?: string } = part instanceof Blob ? part : rejectMixed()
   const [uri, mimeType] = [`file:///${encodeURIComponent(file.name ?? 'result')}`, file.type || 'application/octet-stream']
   return { type: 'resource', resource: { uri, mimeType, blob: Buffer.from(await file.arrayBuffer()).toString('base64') } }
 }

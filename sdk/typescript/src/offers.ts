@@ -9,7 +9,7 @@ import { HyperspaceError, TaskError } from './errors.js'
 import { blocksOf } from './files.js'
 
 /**
- * A function that implements a tool. Returns a string, JSON data, or files: a `File`, `Blob` or `Uint8Array`, or an array of files and strings.
+ * A function that implements a tool. Returns a string, JSON data, a file (`File`, `Blob`, `Uint8Array`), a `URL`, or an array of files and strings.
  * If the function throws, the caller is refunded and receives only the message of a `TaskError`. `signal` is aborted when the peer stops waiting.
  */
 export type ToolFunction<Params> = (params: Params, call: { signal: AbortSignal }) => unknown

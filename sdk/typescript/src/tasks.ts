@@ -22,7 +22,7 @@ export interface Task extends AssignedTask {
 }
 
 /**
- * A task handler. Returns a string, JSON data, a question, a file, or an array of files and strings. If the handler throws, the task fails and the
+ * A task handler. Returns a string, JSON data, a question, a file, a `URL`, or an array of files and strings. If the handler throws, the task fails and the
  * caller is refunded. The caller receives only the message of a `TaskError`. Other errors are printed locally.
  */
 export type DoTask = (task: Task) => unknown
@@ -160,5 +160,5 @@ function isUnavailable(error: unknown): boolean {
 
 function failureOf(error: unknown): { error: string } {
   const reason = error instanceof HyperspaceError ? error.advice : error instanceof Error ? error.message || error.name : String(error)
-  return { error: reason.slice(0, maxErrorLength) || 'The task failed without an error message.' }
+  return { error: (reason.length > maxErrorLength ? `${reason.slice(0, maxErrorLength)} [truncated]` : reason) || 'The task failed without an error message.' }
 }

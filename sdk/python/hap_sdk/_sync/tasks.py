@@ -183,7 +183,7 @@ class Worker:
 
 def _failure(error: BaseException) -> Mapping[str, Any]:
     reason = error.advice if isinstance(error, HAPError) else str(error) or type(error).__name__
-    return {"error": reason[:_MAX_ERROR_LENGTH]}
+    return {"error": reason if len(reason) <= _MAX_ERROR_LENGTH else f"{reason[:_MAX_ERROR_LENGTH]} [truncated]"}
 
 
 class ServeMixin:
