@@ -44,7 +44,7 @@ internal static class TasksJournal
             .Map<TaskEvents.SubtaskAsked, SubtaskAskedV1>("task-subtask-asked:1", ToMessage, m => new TaskEvents.SubtaskAsked(
                 m.StepId,
                 m.Version,
-                [.. m.Questions.Select(q => new TaskQuestion(q.StepId, q.Text, q.HasData ? q.Data : null, q.IsApproval))],
+                [.. m.Questions.Select(q => new TaskQuestion(q.StepId, q.Text, q.HasData ? q.Data : null, q.IsApproval, q.Round))],
                 FromTicks(m.AtTicks)
             ))
             .Map<TaskEvents.Ended, TaskEndedV1>("task-ended:1", ToMessage, m => new TaskEvents.Ended(
@@ -180,6 +180,7 @@ internal static class TasksJournal
             StepId = question.StepId,
             Text = question.Text,
             IsApproval = question.IsApproval,
+            Round = question.Round,
         };
         SetIfNotNull(question.Data, value => message.Data = value);
         return message;

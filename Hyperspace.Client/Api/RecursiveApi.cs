@@ -235,7 +235,8 @@ public sealed record TaskResult(
 /// <param name="Text">The question.</param>
 /// <param name="Data">Structured data that came with the question, or the input to approve.</param>
 /// <param name="Approval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
-public sealed record OpenQuestion(string StepId, string Text, JsonElement? Data, bool Approval);
+/// <param name="Round">The number of earlier questions in the step's attempt. It distinguishes a question from its repetition.</param>
+public sealed record OpenQuestion(string StepId, string Text, JsonElement? Data, bool Approval, int Round);
 
 /// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>
 /// <param name="Worker">The ID of the tool that was called, or null for a nested plan or an approval.</param>

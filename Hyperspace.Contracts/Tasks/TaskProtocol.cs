@@ -215,7 +215,8 @@ public sealed record StepAttempt(ToolId? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Text">The question as text.</param>
 /// <param name="Data">Structured data that came with the question as JSON text, or null.</param>
 /// <param name="IsApproval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
-public sealed record TaskQuestion(string StepId, string Text, string? Data, bool IsApproval);
+/// <param name="Round">The number of earlier questions in the step's attempt. It distinguishes a question from its repetition.</param>
+public sealed record TaskQuestion(string StepId, string Text, string? Data, bool IsApproval, int Round = 0);
 
 /// <summary>A snapshot of a task.</summary>
 /// <param name="Id">The task ID.</param>

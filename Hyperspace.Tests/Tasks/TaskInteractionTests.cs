@@ -28,7 +28,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
 
         var waiting = await CallAsync("recursive.get", new { taskId, wait = true });
         Assert.Equal(("input-required", "input-required"), (Text(waiting["status"]), Text(waiting["steps"]![0]!["status"])));
-        Assert.Equal("""[{"stepId":"trip.hotel","text":"Which city?","data":null,"approval":false}]""", waiting["questions"]!.ToJsonString());
+        Assert.Equal("""[{"stepId":"trip.hotel","text":"Which city?","data":null,"approval":false,"round":0}]""", waiting["questions"]!.ToJsonString());
         await Eventually.TrueAsync(async () =>
             (await CallAsync("recursive.list", new { })).AsArray().Any(task => Text(task!["taskId"]) == taskId && Text(task["status"]) == "input-required")
         );

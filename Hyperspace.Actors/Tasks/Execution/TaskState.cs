@@ -83,7 +83,7 @@ internal sealed record StepState(
         {
             { SubtaskQuestions: { } nested } => nested.Questions.Select(question => question with { StepId = $"{Step.Id}.{question.StepId}" }),
             { Status: not WorkStatus.InputRequired } => [],
-            { Question: { } asked } => [new TaskQuestion(Step.Id, asked.Text, asked.Data, IsApproval: false)],
+            { Question: { } asked } => [new TaskQuestion(Step.Id, asked.Text, asked.Data, IsApproval: false, QuestionCount - 1)],
             _ => [new TaskQuestion(Step.Id, Step.Work, Input, IsApproval: true)],
         };
 }

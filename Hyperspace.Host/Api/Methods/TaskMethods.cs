@@ -118,7 +118,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             )),
             task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? GetDefaultAudience(task.Request.Sharing.Folder)) : null,
             task.IsRecorded && task.Request.Sharing.IncludesResults,
-            ApiResults.MapAll(task.Questions, q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval)),
+            ApiResults.MapAll(task.Questions, q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval, q.Round)),
             task.Text,
             ParseBlocks(task.Blocks),
             task.Request.ResumedFrom?.Value
