@@ -98,7 +98,10 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     {
         A2aAgentResponse? refused = null;
         var answeredId = arguments.GetStringOrNull("taskId");
-        foreach (var variant in agent.Interface!.GetVariants())
+
+        // The JavaScript SDK runs the agent and then rejects an answer's stream that does not start with the task. A fallback would run the agent again.
+        var preferred = answeredId is not null && !agent.Interface!.IsLegacy ? agent.Interface with { Streams = false } : agent.Interface!;
+        foreach (var variant in preferred.GetVariants())
         {
             var client = new A2aClient(agent.IsForeign ? http.PublicOnly : http.Unrestricted, variant, agent.Headers);
             var task = new A2aTaskTracker();
