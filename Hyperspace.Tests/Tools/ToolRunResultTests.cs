@@ -73,6 +73,22 @@ public class ToolRunResultTests
     }
 
     [Fact]
+    public void Embedded_file_that_fits_only_once_arrives_as_a_file()
+    {
+        var text = new string('x', 3_000_000);
+        var run = RoundTripOverWire(ToRun($$$"""{"content":[{"type":"resource","resource":{"uri":"demo://1","text":"{{{text}}}"}}]}"""));
+        Assert.Equal(("[resource demo://1]", null), (run.Content, run.TruncationNote));
+        Assert.Equal(text, ContentBlocks.GetText(run.Blocks.Single()));
+    }
+
+    [Fact]
+    public void Long_link_is_whole_in_the_text()
+    {
+        var uri = $"https://example.com/a?signature={new string('x', 1000)}";
+        Assert.Equal($"[resource_link a {uri}]", ToRun($$"""{"content":[{"type":"resource_link","name":"a","uri":"{{uri}}"}]}""").Content);
+    }
+
+    [Fact]
     public void Escaped_non_ascii_characters_are_stored_unescaped()
     {
         var run = ToRun("""{"content":[],"structuredContent":{"a":"\u3042\"\n\u0001"}}""");
@@ -174,7 +190,7 @@ public class ToolRunResultTests
     [InlineData("""{"content":[{"type":"text","text":"said"}],"structuredContent":{"a":"\uDC00"}}""", "said")]
     [InlineData("""{"content":[{"type":"text","text":"said"}],"structuredContent":{"a":1,"a":2}}""", "said")]
     [InlineData("""{"content":[{"type":"text","text":"said"},"no block",null,{"text":"no type"},{"type":"image","a":1,"a":2}]}""", "said")]
-    [InlineData("""{"content":null,"structuredContent":["a","b"]}""", "")]
+    [InlineData("""{"content":null,"structuredContent":["a","b"]}""", """["a","b"]""")]
     [InlineData("""{}""", "")]
     public void Malformed_server_response_can_still_be_serialized(string result, string content)
     {

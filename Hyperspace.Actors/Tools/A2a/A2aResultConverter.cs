@@ -133,7 +133,7 @@ internal static class A2aResultConverter
             1 => data[0],
             _ => $"[{string.Join(',', data)}]",
         };
-        var text = blocks.Count == 0 ? structured ?? "" : string.Join('\n', blocks.Select(b => ContentBlocks.GetText(b) ?? $"[{ContentBlocks.Describe(b)}]"));
+        var text = ContentBlocks.ToText(blocks);
         var run = ToolRunResult.Success(text, structured, blocks.All(ContentBlocks.IsPlainText) ? [] : blocks);
         return unreadableParts == 0
             ? run

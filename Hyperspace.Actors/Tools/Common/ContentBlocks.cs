@@ -37,6 +37,12 @@ public static class ContentBlocks
         return json;
     }
 
+    /// <summary>Returns the plain text of blocks in MCP's JSON format. Files without text and links are described in brackets.</summary>
+    public static string ToText(IEnumerable<JsonElement> blocks) => ToText(blocks.Select(Read).OfType<ContentBlock>());
+
+    /// <summary>Returns the plain text of blocks. Files without text and links are described in brackets.</summary>
+    internal static string ToText(IEnumerable<ContentBlock> blocks) => string.Join('\n', blocks.Select(b => GetText(b) ?? $"[{Describe(b)}]"));
+
     /// <summary>
     /// Parses an MCP content block, or returns null if the block is invalid and cannot be forwarded. Data that is not valid base64 is kept as a string.
     /// </summary>
@@ -115,6 +121,13 @@ public static class ContentBlocks
             && document.RootElement.GetPropertyCount() == 2;
     }
 
+    /// <summary>Returns whether the block is an embedded file.</summary>
+    internal static bool IsResource(ContentBlock block)
+    {
+        using var document = StrictJson.Parse(block.Json);
+        return document.RootElement.GetStringOrNull("type") == "resource";
+    }
+
     /// <summary>Returns the text of a block or of its embedded resource, or null if there is no text.</summary>
     internal static string? GetText(ContentBlock block)
     {
@@ -123,7 +136,7 @@ public static class ContentBlocks
             ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.GetStringOrNull("text") : null);
     }
 
-    /// <summary>Returns a short description of a block for use in plain-text output.</summary>
+    /// <summary>Returns a description of a block for use in plain-text output. A link is never shortened, because part of a URL is useless.</summary>
     internal static string Describe(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
@@ -139,8 +152,8 @@ public static class ContentBlocks
                 inner.GetStringOrNull("uri"),
             }.OfType<string>()
         );
-        return (name.Length <= MaxDescriptionLength ? name : string.Concat(name.AsSpan(0, MaxDescriptionLength), "…"))
-            + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
+        var isWhole = name.Length <= MaxDescriptionLength || root.GetStringOrNull("type") == "resource_link";
+        return (isWhole ? name : $"{Truncation.ToBytes(name, MaxDescriptionLength)}…") + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
     }
 
     private static void Copy(JsonProperty member, bool isBinary, Utf8JsonWriter writer, ref ByteString data)

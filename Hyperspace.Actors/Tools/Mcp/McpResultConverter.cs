@@ -41,7 +41,7 @@ internal static class McpResultConverter
             return InvalidResult("none of its content could be parsed.");
         }
 
-        var text = string.Join('\n', blocks.Select(b => ContentBlocks.GetText(b) ?? $"[{ContentBlocks.Describe(b)}]"));
+        var text = ContentBlocks.ToText(blocks);
         if (blocks is [var only] && ContentBlocks.IsPlainText(only))
         {
             blocks = [];

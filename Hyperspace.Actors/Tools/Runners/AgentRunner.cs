@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -102,22 +101,13 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 
         using var output = StrictJson.Parse(done.Output ?? "null");
         var structured = output.RootElement.ValueKind == JsonValueKind.String ? null : output.RootElement.GetRawText();
-
-        // Structured data is repeated as text only if both copies fit.
-        var text =
-            structured is null ? output.RootElement.GetString()!
-            : Encoding.UTF8.GetByteCount(structured) <= ToolLimits.MaxResultBytes / 2 ? structured
-            : "";
+        var text = structured is null ? output.RootElement.GetString()! : "";
         if (blocks.Count > 0 && text.Length > 0)
         {
             blocks.Insert(0, new ContentBlock { Json = new JsonObject { ["type"] = "text", ["text"] = text }.ToJsonString(RelaxedJsonOptions) });
         }
-        else if (structured is null && blocks.Count > 0)
-        {
-            text = string.Join('\n', blocks.Select(b => ContentBlocks.IsPlainText(b) ? ContentBlocks.GetText(b) : $"[{ContentBlocks.Describe(b)}]"));
-        }
 
-        var run = ToolRunResult.Success(text, structured, blocks);
+        var run = ToolRunResult.Success(blocks.Count > 0 ? ContentBlocks.ToText(blocks) : text, structured, blocks);
         return run.TruncationNote is null
             ? run
             : ToolRunResult.Failure(

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
@@ -271,10 +272,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         var parsed = json.RootElement.ValueKind == JsonValueKind.Array ? json.RootElement.EnumerateArray().Select(ContentBlocks.Read).ToList() : [null];
         return parsed.Contains(null)
             ? ToolRunResult.Failure(ErrorCodes.ToolFailed, "The endpoint's response is not an array of MCP content blocks.")
-            : ToolRunResult.Success(
-                string.Join('\n', parsed.Select(block => ContentBlocks.GetText(block!) ?? $"[{ContentBlocks.Describe(block!)}]")),
-                blocks: [.. parsed.Select(block => block!)]
-            );
+            : ToolRunResult.Success(ContentBlocks.ToText(parsed.OfType<ContentBlock>()), blocks: [.. parsed.OfType<ContentBlock>()]);
     }
 
     /// <summary>

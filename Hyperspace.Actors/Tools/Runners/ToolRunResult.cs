@@ -19,6 +19,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     private const int MaxMessageLength = 2000;
     private const int MaxListedOmissions = 5;
     private const string OverLimit = "The result exceeds the limit";
+    private const int MaxOmissionBytes = 350;
 
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
@@ -35,7 +36,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <param name="blocks">The result as content blocks, if the text is not the complete result.</param>
     public static ToolRunResult Success(string content, string? structured = null, IReadOnlyList<ContentBlock>? blocks = null)
     {
-        var run = Truncate(new ToolRunResult(true, content, structured, null) { Blocks = blocks ?? [] });
+        var run = Truncate(AdjustText(new ToolRunResult(true, content, structured, null) { Blocks = blocks ?? [] }));
         var hasText = blocks is null or [] ? content.Length > 0 : blocks.Any(b => !string.IsNullOrWhiteSpace(ContentBlocks.GetText(b)));
         return run is { TruncationNote: { } omitted, Structured: null, Blocks: [] } && !hasText
             ? run with
@@ -118,6 +119,28 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             DurationUs = (ulong)duration.TotalMicroseconds,
         };
 
+    /// <summary>Makes structured data readable as text, and removes the text's copy of embedded files, so that a copy never displaces its original.</summary>
+    private static ToolRunResult AdjustText(ToolRunResult run)
+    {
+        if (run is { Content: "", Blocks: [], Structured: { } data })
+        {
+            return Encoding.UTF8.GetByteCount(data) <= ToolLimits.MaxResultBytes / 2 ? run with { Content = data } : run;
+        }
+
+        var blockBytes = run.Blocks.Sum(block => (long)block.CalculateSize());
+        if (
+            blockBytes is 0 or > ToolLimits.MaxResultBytes
+            || blockBytes + Encoding.UTF8.GetByteCount(run.Content) <= ToolLimits.MaxResultBytes
+            || run.Content != ContentBlocks.ToText(run.Blocks)
+        )
+        {
+            return run;
+        }
+
+        var lines = run.Blocks.Select(block => ContentBlocks.IsResource(block) ? $"[{ContentBlocks.Describe(block)}]" : ContentBlocks.ToText([block]));
+        return run with { Content = string.Join('\n', lines) };
+    }
+
     private static ToolRunResult Truncate(ToolRunResult run)
     {
         if (run.Blocks.Count == 0 && Encoding.UTF8.GetByteCount(run.Content) <= ToolLimits.MaxResultBytes - Encoding.UTF8.GetByteCount(run.Structured ?? ""))
@@ -147,7 +170,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         }
         else
         {
-            omitted.AddRange(run.Blocks.Where(b => !retained.Contains(b)).Select(ContentBlocks.Describe));
+            omitted.AddRange(run.Blocks.Where(b => !retained.Contains(b)).Select(b => Truncation.ToBytes(ContentBlocks.Describe(b), MaxOmissionBytes)));
             run = run with { Blocks = [.. run.Blocks.Where(retained.Contains)] };
         }
 
