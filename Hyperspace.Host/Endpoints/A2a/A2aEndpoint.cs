@@ -157,6 +157,10 @@ internal static class A2aEndpoint
             var found = await actors.AskAsync<ActorKeys.Tools, AgentCardFound>(new ToolCommands.GetAgentCard(agent), cancellationToken: cancellationToken);
             return StrictJson.ParseNode(found.Card.Json!)!.AsObject();
         }
+        catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
+        {
+            return AgentCards.CreateForTool(agent.Value.Split('/')[^1]);
+        }
         catch (JsonRpcException e)
         {
             throw new A2aException(A2aError.TaskNotFound, e.Message);

@@ -61,6 +61,25 @@ internal static class AgentCards
         return AddServerFields(card, url);
     }
 
+    /// <summary>Creates a card for a worker or tool that has none. Cards can be read without the API token, so it discloses only the name.</summary>
+    public static JsonObject CreateForTool(string name)
+    {
+        var description = $"Sends a message to '{name}' in the Hyperspace network and pays within a budget.";
+        var skill = new JsonObject
+        {
+            ["id"] = name,
+            ["name"] = name,
+            ["description"] = description,
+            ["tags"] = new JsonArray("delegation"),
+        };
+        return new JsonObject
+        {
+            ["name"] = name,
+            ["description"] = description,
+            ["skills"] = new JsonArray(skill),
+        };
+    }
+
     private static JsonObject AddServerFields(JsonObject card, string url)
     {
         card["supportedInterfaces"] = new JsonArray([
