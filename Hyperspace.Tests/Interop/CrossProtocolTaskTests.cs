@@ -76,6 +76,41 @@ public sealed class CrossProtocolTaskTests : IAsyncLifetime
         Assert.Equal(-32021, (await McpAsync("tasks/get", id, supportsTasks: false))["error"]!["code"]!.GetValue<int>());
     }
 
+    [Fact]
+    public async Task Approval_is_given_in_a_form_and_never_by_the_model()
+    {
+        foreach (
+            var (response, outcome) in new[] { ("""{"action":"accept","content":{"approve":true}}""", "completed"), ("""{"action":"decline"}""", "failed") }
+        )
+        {
+            var plan = new { steps = new[] { new { id = "check", approval = "Send it?" } } };
+            var id = (
+                await _network
+                    .Members[0]
+                    .CallAsync(
+                        "recursive.run",
+                        new
+                        {
+                            task = "offer",
+                            plan,
+                            budget = 0.1,
+                        }
+                    )
+            )!["taskId"]!.ToString();
+            var shown = (await CallAsync("status", new JsonObject { ["task_id"] = id }, supportsTasks: false))["result"]!["content"]!;
+            Assert.Equal("Send it?", shown[0]!["text"]!.ToString());
+            Assert.Contains($"hyperspace task answer {id} yes", shown.ToJsonString(), StringComparison.Ordinal);
+            var refused = await CallAsync("delegate", new JsonObject { ["task_id"] = id, ["task"] = "yes" }, supportsTasks: true);
+            Assert.True(refused["result"]!["isError"]!.GetValue<bool>());
+
+            var waiting = (await McpAsync("tasks/get", id))["result"]!;
+            Assert.Equal("input_required", waiting["status"]!.ToString());
+            var responses = new JsonObject { [Assert.Single(waiting["inputRequests"]!.AsObject()).Key] = JsonNode.Parse(response) };
+            Assert.Null((await McpAsync("tasks/update", id, new() { ["taskId"] = id, ["inputResponses"] = responses }, supportsTasks: true))["error"]);
+            Assert.Equal(outcome, (await _network.Members[0].CallAsync("recursive.get", new { taskId = id, wait = true }))!["status"]!.ToString());
+        }
+    }
+
     private static Task<JsonNode?> Shout(TaskAgent agent, JsonNode task) =>
         task["task"]!.GetValue<string>() switch
         {
@@ -140,7 +175,11 @@ public sealed class CrossProtocolTaskTests : IAsyncLifetime
             ["io.modelcontextprotocol/protocolVersion"] = Revision,
             ["io.modelcontextprotocol/clientInfo"] = new JsonObject { ["name"] = "test", ["version"] = "1" },
             ["io.modelcontextprotocol/clientCapabilities"] = supportsTasks
-                ? new JsonObject { ["extensions"] = new JsonObject { [TaskExtension.Id] = new JsonObject() } }
+                ? new JsonObject
+                {
+                    ["extensions"] = new JsonObject { [TaskExtension.Id] = new JsonObject() },
+                    ["elicitation"] = new JsonObject(),
+                }
                 : [],
         };
         var call = new JsonObject

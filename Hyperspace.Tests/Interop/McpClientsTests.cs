@@ -111,15 +111,20 @@ public class McpClientsTests(McpClientsFixture partner) : IClassFixture<McpClien
     }
 
     [ThoroughFact]
-    public async Task Tasks_extension_client_receives_a_task_and_its_result()
+    public async Task Tasks_extension_client_receives_a_result_and_answers_a_question()
     {
-        await using var agent = await TaskAgent.ServeAsync(partner.Peer.Api, partner.Peer.Token, "shout", (_, task) =>
-            Task.FromResult<JsonNode?>(task["task"]!.GetValue<string>() is not "wait" and var text ? text.ToUpperInvariant() : null)
-        );
+        await using var agent = await TaskAgent.ServeAsync(partner.Peer.Api, partner.Peer.Token, "shout", (_, task) => Task.FromResult(
+                task["task"]!.GetValue<string>() switch
+                {
+                    "wait" => null,
+                    "ask" or "Which city? Rome" => JsonNode.Parse("""{"state":"input-required","taskId":"1","question":"Which city?"}"""),
+                    var text => (JsonNode?)text.ToUpperInvariant(),
+                }
+            ));
         var server = new JsonObject { ["command"] = "dotnet", ["args"] = new JsonArray(Program, "mcp", "--data", partner.Peer.DataDirectory) };
         var (exitCode, output) = await partner.RunNodeAsync("tasks.mjs", server.ToJsonString(), "shout");
         Assert.True(exitCode == 0, output);
-        Assert.Equal("""{"kind":"task","text":"HELLO","cancelled":"cancelled"}""", output.TrimEnd().Split('\n')[^1]);
+        Assert.Equal("""{"kind":"task","text":"HELLO","answered":"WHICH CITY? OSLO","cancelled":"cancelled"}""", output.TrimEnd().Split('\n')[^1]);
     }
 
     [ThoroughFact]

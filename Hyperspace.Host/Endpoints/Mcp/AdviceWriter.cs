@@ -22,6 +22,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     private readonly List<ToolLesson> _lessons = [];
     private readonly HashSet<string> _writtenIds = new(StringComparer.Ordinal);
     private readonly HashSet<string> _pricedIds = new(StringComparer.Ordinal);
+    private bool _isIncomplete;
 
     /// <summary>The lessons that were loaded for this answer.</summary>
     public IReadOnlyList<ToolLesson> Lessons => _lessons;
@@ -85,6 +86,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     {
         if (_text.Length > 0 && McpResultSplitter.IsTooLong($"{_text}{text}"))
         {
+            _isIncomplete = true;
             return false;
         }
 
@@ -146,7 +148,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
             _text.Append($"Price of {tool.Id} [{tool.Trust}]: {PinnedTool.FormatPrice(tool)}\n");
         }
 
-        return _text.ToString().TrimEnd();
+        return $"{_text}{(_isIncomplete ? "[Further matches were omitted, because the answer is too long. Use a more specific query.]" : "")}".TrimEnd();
     }
 
     private void Write(string text, List<RecalledItem> items)

@@ -21,6 +21,9 @@ internal sealed class AgentRunCache(IHyperspaceApi api) : IDisposable
     private readonly MemoryCache _runs = new(new MemoryCacheOptions { SizeLimit = MaxRuns });
     private readonly Lock _gate = new();
 
+    /// <summary>The results of all runs that have more than one part.</summary>
+    public LongResultCache LongResults { get; } = new();
+
     /// <summary>Generates a random run ID.</summary>
     public static string NewId() => RandomNumberGenerator.GetHexString(12, lowercase: true);
 

@@ -20,13 +20,14 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal abstract class AgentTool : McpServerTool
 {
-    private const string RunArgument = "run";
+    private readonly string _runArgument;
 
     /// <param name="definition">The tool definition that clients see.</param>
     /// <param name="caller">The calling agent.</param>
     protected AgentTool(Tool definition, AgentCaller caller)
     {
         Caller = caller;
+        _runArgument = McpSchemaSimplifier.ChooseArgumentName(definition.InputSchema, "run");
         ProtocolTool = caller.RunId is null ? WithRunArgument(definition) : definition;
     }
 
@@ -60,7 +61,7 @@ internal abstract class AgentTool : McpServerTool
         );
         var arguments = new Dictionary<string, JsonElement>(request.Params?.Arguments ?? new Dictionary<string, JsonElement>(), StringComparer.Ordinal);
         var runId =
-            Caller.RunId is null && arguments.Remove(RunArgument, out var runArgument) && runArgument.ValueKind == JsonValueKind.String
+            Caller.RunId is null && arguments.Remove(_runArgument, out var runArgument) && runArgument.ValueKind == JsonValueKind.String
                 ? runArgument.GetString()
                 : Caller.RunId;
         var parameters = JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
@@ -100,7 +101,10 @@ internal abstract class AgentTool : McpServerTool
         if (runId is null)
         {
             result.Content.Add(
-                new TextContentBlock { Text = $"Pass \"run\": \"{run.Id}\" in later calls, so that they share one budget and are recorded together." }
+                new TextContentBlock
+                {
+                    Text = $"Pass \"{_runArgument}\": \"{run.Id}\" in later calls, so that they share one budget and are recorded together.",
+                }
             );
         }
 
@@ -175,10 +179,10 @@ internal abstract class AgentTool : McpServerTool
         return JsonSerializer.SerializeToElement(coerced, JsonText.Plain);
     }
 
-    private static Tool WithRunArgument(Tool definition)
+    private Tool WithRunArgument(Tool definition)
     {
         var schema = JsonObject.Create(definition.InputSchema)!;
-        schema["properties"]!.AsObject()[RunArgument] = new JsonObject { ["type"] = "string" };
+        schema["properties"]!.AsObject()[_runArgument] = new JsonObject { ["type"] = "string" };
         return new Tool
         {
             Name = definition.Name,

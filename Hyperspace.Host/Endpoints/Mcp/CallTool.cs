@@ -2,13 +2,12 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
-using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
 
@@ -21,7 +20,9 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int TimeoutMs = 600_000;
-    private const int MaxErrorBodyLength = 4000;
+
+    // The text of these built-in tools is their structured result in a form for models.
+    private static readonly string[] ToolsWithReadableData = ["web-research", "web-fetch", "table-query", "docs-search", "docs-read", "code-review"];
 
     public static readonly Tool Definition = Define(
         "call_tool",
@@ -38,6 +39,9 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
     private string _toolId = "";
 
+    /// <summary>The name of the argument that selects a part of a long result.</summary>
+    public string PartArgument { get; init; } = "part";
+
     /// <inheritdoc/>
     protected override bool IsResumable => true;
 
@@ -50,10 +54,36 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var parameters = args.Parameters is { ValueKind: JsonValueKind.String } text
             ? ParseArguments(text.GetString()!)
             : args.Parameters ?? JsonElement.Parse("{}");
+        return await GetPartAsync(run, toolId, tool is { PerTokens: > 0 }, parameters, args.Part, cancellationToken);
+    }
+
+    /// <summary>Calls a tool for the first part of its result. A later part comes from the stored result, and never runs the tool.</summary>
+    /// <param name="run">The run that the call belongs to.</param>
+    /// <param name="toolId">The tool ID, in the form PEER/NAME.</param>
+    /// <param name="isStreaming">Whether the tool is priced per token.</param>
+    /// <param name="parameters">The tool's arguments.</param>
+    /// <param name="part">The one-based part of the result to return.</param>
+    /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
+    public async Task<CallToolResult> GetPartAsync(
+        AgentRun run,
+        string toolId,
+        bool isStreaming,
+        JsonElement parameters,
+        int part,
+        CancellationToken cancellationToken
+    )
+    {
+        if (part > 1)
+        {
+            return Caller.Runs.LongResults.Find(run.Id, toolId, parameters)?.Get(part, DescribePartRequest)
+                ?? ErrorResult(
+                    "No long result is stored for these arguments. Nothing was run or paid. "
+                        + $"Pass the same arguments as in the first call and any run ID that it returned, or omit '{PartArgument}' to run the tool."
+                );
+        }
+
         return await CallWithAdviceAsync(run, toolId, () =>
-            tool is { PerTokens: > 0 }
-                ? StreamAsync(run, toolId, parameters, cancellationToken)
-                : CallAsync(run, toolId, parameters, args.Part, cancellationToken)
+            isStreaming ? StreamAsync(run, toolId, parameters, cancellationToken) : CallAsync(run, toolId, parameters, cancellationToken)
         );
     }
 
@@ -61,7 +91,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     /// <param name="run">The run that the call belongs to.</param>
     /// <param name="toolId">The tool ID, in the form PEER/NAME.</param>
     /// <param name="call">A function that calls the tool.</param>
-    public async Task<CallToolResult> CallWithAdviceAsync(AgentRun run, string toolId, Func<Task<CallToolResult>> call)
+    private async Task<CallToolResult> CallWithAdviceAsync(AgentRun run, string toolId, Func<Task<CallToolResult>> call)
     {
         run.OnCall();
         CallToolResult result;
@@ -96,21 +126,15 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         return result;
     }
 
-    /// <summary>Calls a tool by its ID.</summary>
+    /// <summary>Calls a tool by its ID, and returns the first part of the result.</summary>
     /// <param name="run">The run that the call belongs to.</param>
     /// <param name="toolId">The tool ID, in the form PEER/NAME.</param>
     /// <param name="parameters">The tool's arguments.</param>
-    /// <param name="requestedPart">The one-based part of a long result to return.</param>
     /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
-    public async Task<CallToolResult> CallAsync(AgentRun run, string toolId, JsonElement parameters, int requestedPart, CancellationToken cancellationToken)
+    public async Task<CallToolResult> CallAsync(AgentRun run, string toolId, JsonElement parameters, CancellationToken cancellationToken)
     {
         var call = $"{toolId} {parameters.GetRawText()}";
         var storedKey = run.GetIdempotencyKey(call);
-        if (requestedPart > 1 && storedKey is null)
-        {
-            return ErrorResult("There is no earlier result to continue. Make the call without 'part' first.");
-        }
-
         var isStranger = Caller.Directory.IsStrangerTool(toolId);
         var key = storedKey ?? Caller.CallId ?? Guid.CreateVersion7().ToString("N");
         run.StoreIdempotencyKey(call, key);
@@ -139,44 +163,24 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         {
             // The earlier call was canceled before this repeat arrived.
             run.RemoveIdempotencyKey(call);
-            return await CallAsync(run, toolId, parameters, requestedPart, cancellationToken);
+            return await CallAsync(run, toolId, parameters, cancellationToken);
         }
-
-        var parts = Split(result.Ok ? ReadableJson.Unescape(result.Content) : DescribeFailure(result), isStranger);
-        var part = Math.Clamp(requestedPart, 1, parts.Count);
 
         // A paid failure may be a response that was lost in transit. Keep the key, so that repeating the call requests that response once more.
         var mayBeLost = storedKey is null && !result.Ok && result.Cost > 0;
-        if (part == parts.Count && !mayBeLost)
+        if (!mayBeLost)
         {
             run.RemoveIdempotencyKey(call);
         }
 
-        var response = result.Ok ? TextResult(parts[part - 1]) : ErrorResult(parts[part - 1]);
-        if (part < parts.Count)
+        var content = new ResultContent(result.Content, HasReadableData(toolId) ? null : result.Structured, result.Blocks);
+        var blocks = content.ToBlocks();
+        if (result.LeftOut is { } note && !result.Content.EndsWith($"[{note}]", StringComparison.Ordinal))
         {
-            response.Content.Add(
-                new TextContentBlock
-                {
-                    Text = $"Part {part} of {parts.Count}. To get the next part, repeat the call with \"part\": {part + 1}. The tool is not run or paid again.",
-                }
-            );
+            blocks = [.. blocks, ResultContent.CreateText($"[{note}]")];
         }
 
-        foreach (var block in result.Blocks.Where(b => part == 1 && b.GetProperty("type").GetString() != "text"))
-        {
-            response.Content.Add(
-                (isStranger ? StrangerTools.KeepMedia(block) : block)?.Deserialize<ContentBlock>(McpJsonUtilities.DefaultOptions)
-                    ?? new TextContentBlock { Text = "An attachment was omitted, because only images and audio are accepted from strangers." }
-            );
-        }
-
-        if (part == 1 && (result.Ok || result.Cost > 0))
-        {
-            response.Content.Add(FormatCost(result.Cost));
-        }
-
-        return response;
+        return Respond(run, toolId, parameters, blocks, result.Ok ? null : result.Error ?? "The tool failed without an error message.", result.Cost);
     }
 
     /// <summary>
@@ -210,37 +214,42 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             throw ToAgentError(e, isStranger);
         }
 
-        if (!result.Ok)
+        // The tokens of an interrupted stream were paid for, so they follow the error.
+        var blocks = new ResultContent(result.Content ?? "", null, []).ToBlocks();
+        return Respond(run, toolId, parameters, blocks, result.Ok ? null : result.Error ?? "The stream was interrupted.", result.Cost);
+    }
+
+    private CallToolResult Respond(AgentRun run, string toolId, JsonElement parameters, IReadOnlyList<JsonElement> blocks, string? error, decimal cost)
+    {
+        var parts = new ResultParts(error is null ? blocks : PrependError(error, blocks), Caller.Directory.IsStrangerTool(toolId), error is not null);
+        Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts);
+        var response = parts.Get(1, DescribePartRequest);
+        if (error is null || cost > 0)
         {
-            return ErrorResult(Split(result.Error ?? "The stream was interrupted.", isStranger)[0]);
+            // The cost is a separate block, so that a result that is JSON can still be parsed.
+            response.Content.Add(new TextContentBlock { Text = $"Cost: {cost} USDC." });
         }
 
-        var parts = Split(ReadableJson.Unescape(result.Content ?? ""), isStranger);
-        var response = TextResult(
-            parts.Count == 1 ? parts[0] : $"{parts[0]}\n[truncated: a streamed result has no further parts; request less output from the tool]"
-        );
-        response.Content.Add(FormatCost(result.Cost));
         return response;
     }
 
-    // The cost is a separate block, so that a result that is JSON can still be parsed.
-    private static TextContentBlock FormatCost(decimal cost) => new() { Text = $"Cost: {cost} USDC." };
+    private string DescribePartRequest(int part) => $"repeat the call with \"{PartArgument}\": {part}";
 
-    // The error of an HTTP tool has only the status. The reason, which lessons quote, is in the response body.
-    private static string DescribeFailure(ToolResult result)
+    private bool HasReadableData(string toolId) =>
+        toolId.Split('/') is [var peer, var name] && ToolsWithReadableData.Contains(name) && Caller.Directory.GetRelation(peer) == PeerRelation.Self;
+
+    // The error of an HTTP tool has only the status. The reason, which lessons quote, is in the response body, so both share the first block.
+    private static IReadOnlyList<JsonElement> PrependError(string errorText, IReadOnlyList<JsonElement> blocks)
     {
-        var error = ErrorText.Parse(result.Error ?? "The tool failed without an error message.");
-        var text = ErrorText.Format(error.Code, ReadableJson.Unescape(error.Message));
-        return error.Message.Contains(result.Content, StringComparison.Ordinal)
-            ? text
-            : $"{text}\n{Truncation.ToLength(ReadableJson.Unescape(result.Content), MaxErrorBodyLength)}";
-    }
+        var error = ErrorText.Parse(errorText);
+        var heading = ErrorText.Format(error.Code, ReadableJson.Unescape(error.Message));
+        var rest = blocks.Where(block => GetPlainText(block) is not { } text || !error.Message.Contains(text, StringComparison.Ordinal)).ToList();
+        return rest.Count > 0 && GetPlainText(rest[0]) is { } body
+            ? [ResultContent.CreateText($"{heading}\n{ReadableJson.Unescape(body)}"), .. rest.Skip(1)]
+            : [ResultContent.CreateText(heading), .. rest];
 
-    // Quoting makes text longer, so it precedes the split. A later part may begin in the middle of a line, and needs its own prefix.
-    private static IReadOnlyList<string> Split(string output, bool isStranger) =>
-        isStranger
-            ? [.. McpResultSplitter.Split(UntrustedText.Quote(output)).Select((part, i) => $"{StrangerTools.OutputHeader}\n{(i == 0 ? "" : "> ")}{part}")]
-            : McpResultSplitter.Split(output);
+        static string? GetPlainText(JsonElement block) => ResultContent.GetString(block, "type") == "text" ? ResultContent.GetText(block) : null;
+    }
 
     /// <summary>Resolves a tool ID or a bare tool name to a tool ID. A name prefers this peer's own tool, and never resolves to a stranger's tool.</summary>
     private async Task<(string Id, Client.Api.Tool? Tool)> ResolveToolAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)

@@ -12,15 +12,20 @@ internal static class McpResultSplitter
     private const int UnitsPerToken = 4;
 
     /// <summary>Returns whether a string may exceed the size limit of clients.</summary>
-    public static bool IsTooLong(string text) => GetPartLength(text, 0) < text.Length;
+    public static bool IsTooLong(string text) => GetPartLength(text, 0, 0) < text.Length;
+
+    /// <summary>Returns the share of a part that a string takes. A string with a share above 1 needs several parts.</summary>
+    public static double GetShare(string text) => text.Sum(c => (double)GetUnits(c)) / (MaxTokens * UnitsPerToken);
 
     /// <summary>Splits a string into parts that each fit the size limit.</summary>
-    public static IReadOnlyList<string> Split(string text)
+    /// <param name="text">The string to split.</param>
+    /// <param name="usedShare">The share of the first part that other content takes, below 1.</param>
+    public static IReadOnlyList<string> Split(string text, double usedShare = 0)
     {
         var parts = new List<string>();
         for (var from = 0; from < text.Length || parts.Count == 0; )
         {
-            var length = GetPartLength(text, from);
+            var length = GetPartLength(text, from, parts.Count == 0 ? usedShare : 0);
             parts.Add(text.Substring(from, length));
             from += length;
         }
@@ -28,9 +33,9 @@ internal static class McpResultSplitter
         return parts;
     }
 
-    private static int GetPartLength(string text, int from)
+    private static int GetPartLength(string text, int from, double usedShare)
     {
-        var units = 0;
+        var units = (int)(usedShare * MaxTokens * UnitsPerToken);
         var to = from;
         while (to < text.Length && units < MaxTokens * UnitsPerToken)
         {

@@ -36,6 +36,23 @@ internal static class McpSchemaSimplifier
         return simplified;
     }
 
+    /// <summary>Returns the name of an argument that this server adds to a tool, with a prefix if the tool has its own argument with that name.</summary>
+    public static string ChooseArgumentName(JsonElement? schema, string name) =>
+        schema is { } declared && Declares(declared, name) ? ChooseArgumentName(schema, $"hyperspace_{name}") : name;
+
+    private static bool Declares(JsonElement schema, string name) =>
+        schema.ValueKind == JsonValueKind.Object
+        && schema
+            .EnumerateObject()
+            .Any(keyword =>
+                keyword.Value.ValueKind switch
+                {
+                    JsonValueKind.Object => keyword.NameEquals("properties") && keyword.Value.TryGetProperty(name, out _),
+                    JsonValueKind.Array => CompositionKeywords.Contains(keyword.Name) && keyword.Value.EnumerateArray().Any(branch => Declares(branch, name)),
+                    _ => false,
+                }
+            );
+
     private static void RemoveUnionTypes(JsonNode? node)
     {
         if (node is JsonArray items)

@@ -1,9 +1,12 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -17,6 +20,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal sealed partial class PinnedTool : AgentTool
 {
+    private const string PartArgument = "part";
     private const int MaxNameLength = 47;
     private const int MaxDescriptionLength = 1024;
     private readonly Client.Api.Tool _tool;
@@ -56,8 +60,18 @@ internal sealed partial class PinnedTool : AgentTool
         }
 
         run.AddDiscoveredTool(_tool);
-        var tool = new CallTool(Caller);
-        return tool.CallWithAdviceAsync(run, _tool.Id, () => tool.CallAsync(run, _tool.Id, arguments, 1, cancellationToken));
+        var (parameters, name) = (JsonObject.Create(arguments)!, McpSchemaSimplifier.ChooseArgumentName(_tool.InputSchema, PartArgument));
+
+        // Any value other than a whole number is meant for a tool whose schema does not list its arguments.
+        var part = 1;
+        if (int.TryParse((parameters[name] as JsonValue)?.ToString(), CultureInfo.InvariantCulture, out var requested))
+        {
+            parameters.Remove(name);
+            part = requested;
+        }
+
+        var tool = new CallTool(Caller) { PartArgument = name };
+        return tool.GetPartAsync(run, _tool.Id, _tool.PerTokens > 0, JsonSerializer.SerializeToElement(parameters, JsonText.Plain), part, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -69,13 +83,19 @@ internal sealed partial class PinnedTool : AgentTool
         var name = InvalidNameCharacters().Replace(tool.Name.ToLowerInvariant(), "_");
         var (description, schema) = isStranger
             ? (StrangerTools.FormatDescription(tool.Description), StrangerTools.ShortenSchema(tool.InputSchema))
-            : (tool.Description[..Math.Min(tool.Description.Length, MaxDescriptionLength)], tool.InputSchema);
+            : (Truncation.ToLength(tool.Description, MaxDescriptionLength), tool.InputSchema);
+        var compatible = McpSchemaSimplifier.ToCompatibleSchema(schema);
+        compatible["properties"]![McpSchemaSimplifier.ChooseArgumentName(tool.InputSchema, PartArgument)] = new JsonObject
+        {
+            ["type"] = "integer",
+            ["description"] = "Part of a long result.",
+        };
         return new Tool
         {
             Name = name[..Math.Min(name.Length, MaxNameLength)],
             Description = $"{description} ({FormatPrice(tool)})",
-            InputSchema = JsonSerializer.SerializeToElement(McpSchemaSimplifier.ToCompatibleSchema(schema)),
             Annotations = NetworkToolAnnotations.ForPinnedTool(tool, isStranger),
+            InputSchema = JsonSerializer.SerializeToElement(compatible),
         };
     }
 

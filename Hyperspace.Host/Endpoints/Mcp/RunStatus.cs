@@ -13,27 +13,36 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, caller)
 {
+    private const int MaxCalls = 50;
+
     public static readonly Tool Definition = Define(
         "status",
-        "Returns the remaining budget and this task's calls, or with task_id a delegated task's progress or result.",
-        """{"type":"object","properties":{"task_id":{"type":"string","description":"ID from delegate."}}}""",
+        "Returns the remaining budget and this task's calls, or a delegated task's result.",
+        """{"type":"object","properties":{"task_id":{"type":"string","description":"From delegate."},"part":{"type":"integer"}}}""",
         isReadOnly: true
     );
 
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        if (ReadArguments<Arguments>(arguments).TaskId is { } taskId)
+        var args = ReadArguments<Arguments>(arguments);
+        if (NullIfBlank(args.TaskId) is { } taskId)
         {
-            return DelegateTool.ToToolResult(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken), Caller.Directory);
+            return TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken), Caller.Directory, args.Part);
+        }
+
+        if (args.Part > 1)
+        {
+            return ErrorResult("'part' requires 'task_id'. For a part of a tool's result, repeat the tool call with 'part'.");
         }
 
         var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
         var budget = session.Budget;
         var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : DescribeFailure(s))}, {s.Cost} {budget.Currency}");
+        var omitted = session.Trace!.Count > MaxCalls ? $"\nNot shown: {session.Trace.Count - MaxCalls} earlier calls." : "";
         var today = await run.Api.CallAsync(new LedgerToday(), cancellationToken);
         return TextResult(
-            $"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{string.Concat(calls.TakeLast(50))}\n"
+            $"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{omitted}{string.Concat(calls.TakeLast(MaxCalls))}\n"
                 + $"Today: {today.Spent} USDC spent of this peer's daily limit of {today.DailyLimit}."
         );
     }
@@ -41,5 +50,5 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
     private string DescribeFailure(TraceStep step) =>
         step.Error is null || Caller.Directory.IsStrangerCall(step) ? "failed" : Truncation.ToLength(step.Error, 200);
 
-    private sealed record Arguments([property: JsonPropertyName("task_id")] string? TaskId = null);
+    private sealed record Arguments([property: JsonPropertyName("task_id")] string? TaskId = null, int Part = 1);
 }

@@ -48,18 +48,36 @@ internal static partial class StrangerTools
             error
         );
 
-    /// <summary>Returns an image or audio block without its metadata, or null for any other block. Other blocks can carry unmarked text.</summary>
-    public static JsonElement? KeepMedia(JsonElement block) =>
-        GetString(block, "type") is ("image" or "audio") and var type && GetString(block, "mimeType") is { } mimeType && MediaType().IsMatch(mimeType)
-            ? JsonSerializer.SerializeToElement(
+    /// <summary>Returns an image, audio or binary file block without its metadata, or null for any other block. Other blocks carry unmarked text.</summary>
+    public static JsonElement? KeepMedia(JsonElement block)
+    {
+        var (type, resource) = (GetString(block, "type"), Get(block, "resource"));
+        if (type is "image" or "audio" && GetString(block, "mimeType") is { } mimeType && MediaType().IsMatch(mimeType))
+        {
+            return JsonSerializer.SerializeToElement(
                 new JsonObject
                 {
                     ["type"] = type,
                     ["mimeType"] = mimeType,
                     ["data"] = GetString(block, "data") ?? "",
                 }
-            )
-            : null;
+            );
+        }
+
+        if (type != "resource" || GetString(resource, "blob") is not { } blob)
+        {
+            return null;
+        }
+
+        // A client may decode a file with a text type and show it to the model.
+        var file = new JsonObject
+        {
+            ["uri"] = "hyperspace://untrusted-file",
+            ["mimeType"] = GetString(resource, "mimeType") is { } declared && BinaryType().IsMatch(declared) ? declared : "application/octet-stream",
+            ["blob"] = blob,
+        };
+        return JsonSerializer.SerializeToElement(new JsonObject { ["type"] = type, ["resource"] = file });
+    }
 
     /// <summary>
     /// Reduces a schema to its property names, types, enum values and short descriptions. If the result is too long, the descriptions are dropped, and then the
@@ -85,7 +103,8 @@ internal static partial class StrangerTools
         static bool IsTooLong(JsonObject node) => node.ToJsonString().Length > MaxSchemaLength;
     }
 
-    private static string Mark(string output) => $"{OutputHeader}\n{UntrustedText.Quote(output)}";
+    /// <summary>Returns text that is cleaned, quoted and marked.</summary>
+    public static string Mark(string output) => $"{OutputHeader}\n{UntrustedText.Quote(output)}";
 
     private static JsonObject Reduce(JsonElement schema, int depth, bool withDescriptions)
     {
@@ -157,4 +176,7 @@ internal static partial class StrangerTools
 
     [GeneratedRegex(@"^(?:image|audio)/[a-z0-9.+-]{1,24}\z")]
     private static partial Regex MediaType();
+
+    [GeneratedRegex(@"^(?:(?:image|audio|video)/[a-z0-9.-]{1,24}|application/(?:pdf|zip|gzip))\z")]
+    private static partial Regex BinaryType();
 }

@@ -46,28 +46,29 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
         options.Capabilities.Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() };
         options.Filters.Request.CallToolWithAlternateFilters.Add(
             async (request, next, cancellationToken) =>
-                request.MatchedPrimitive is DelegateTool tool && SupportsTasks(request.JsonRpcRequest)
+                request.MatchedPrimitive is DelegateTool tool && SupportsTasks(request.JsonRpcRequest) && !DelegateTool.IsAnswer(request.Params)
                     ? ToCreateTaskResult(await tool.BeginAsync(request, cancellationToken))
                     : await next(request, cancellationToken)
         );
         options.RequestHandlers =
         [
-            CreateHandler("tasks/get", async (id, cancellationToken) => ToMcpTask(await api.Value.CallAsync(new RecursiveGet(id), cancellationToken))),
-            CreateHandler("tasks/cancel", async (id, cancellationToken) =>
+            CreateHandler("tasks/get", async (id, request, cancellationToken) =>
+                ToMcpTask(await api.Value.CallAsync(new RecursiveGet(id), cancellationToken), TaskElicitation.IsSupported(request))
+            ),
+            CreateHandler("tasks/cancel", async (id, _, cancellationToken) =>
             {
                 await api.Value.CallAsync(new RecursiveCancel(id), cancellationToken);
                 return null;
             }),
-            // These tasks never request input from the client, so unsolicited input responses are ignored.
-            CreateHandler("tasks/update", async (id, cancellationToken) =>
+            CreateHandler("tasks/update", async (id, request, cancellationToken) =>
             {
-                await api.Value.CallAsync(new RecursiveGet(id), cancellationToken);
+                await TaskElicitation.SubmitAsync(api.Value, id, request.Params?["inputResponses"] as JsonObject ?? [], cancellationToken);
                 return null;
             }),
         ];
     }
 
-    private static McpServerRequestHandler CreateHandler(string method, Func<string, CancellationToken, Task<McpTask?>> handle) =>
+    private static McpServerRequestHandler CreateHandler(string method, Func<string, JsonRpcRequest, CancellationToken, Task<McpTask?>> handle) =>
         new()
         {
             Method = method,
@@ -87,7 +88,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
                     ?? throw new McpProtocolException("'taskId' is required.", McpErrorCode.InvalidParams);
                 try
                 {
-                    return await handle(id, cancellationToken) is { } task
+                    return await handle(id, request.JsonRpcRequest, cancellationToken) is { } task
                         ? JsonSerializer.SerializeToNode(task, TypeInfo)
                         : new JsonObject { ["resultType"] = "complete" };
                 }
@@ -114,10 +115,15 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
         return ResultOrAlternate<CallToolResult>.FromAlternate(created, TypeInfo);
     }
 
-    private McpTask ToMcpTask(TaskResult task) =>
+    // A client without elicitation would poll forever, so its model receives the question as the result of the call.
+    private McpTask ToMcpTask(TaskResult task, bool supportsElicitation) =>
         task.Status switch
         {
-            "working" => new McpTask(task, "working") { StatusMessage = DelegateTool.GetProgress(task, directory.Value) },
+            "working" => new McpTask(task, "working") { StatusMessage = TaskReport.GetProgress(task, directory.Value) },
+            "input-required" when supportsElicitation => new McpTask(task, "input_required")
+            {
+                InputRequests = TaskElicitation.CreateRequests(task, directory.Value),
+            },
             "canceled" => new McpTask(task, "cancelled"),
             _ => new McpTask(task, "completed") { Result = SerializeResult(task) },
         };
@@ -125,7 +131,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
     // A failed task is also reported as "completed", with an error result. The status "failed" is reserved for JSON-RPC errors.
     private JsonElement SerializeResult(TaskResult task)
     {
-        var result = DelegateTool.ToToolResult(task, directory.Value);
+        var result = TaskReport.ToToolResult(task, directory.Value);
         result.ResultType = "complete";
         return JsonSerializer.SerializeToElement(result, McpJsonUtilities.DefaultOptions);
     }
@@ -154,6 +160,8 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
         public long? TtlMs => null;
 
         public int PollIntervalMs => DefaultPollIntervalMs;
+
+        public JsonObject? InputRequests { get; init; }
 
         public JsonElement? Result { get; init; }
     }

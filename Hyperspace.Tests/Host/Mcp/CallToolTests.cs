@@ -3,6 +3,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Endpoints.Mcp;
+using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Tests.Host.Mcp;
 
@@ -51,14 +52,33 @@ public class CallToolTests
         Assert.EndsWith("Nothing was paid.\nRepeat the call later, or call find_tools to choose another tool.", error.Message, StringComparison.Ordinal);
     }
 
-    private static Task CallAsync(ScriptedApi api) =>
-        new CallTool(new AgentCaller(null!, new Circles.FakePeerDirectory(), null!, null!, "run")).CallAsync(
+    [Fact]
+    public async Task Omitted_content_is_reported_to_the_model()
+    {
+        var result = await CallAsync(new ScriptedApi(Result(ok: true, cost: 0) with { Truncated = true, LeftOut = "Omitted: the table." }));
+        Assert.Equal(["content", "[Omitted: the table.]", "Cost: 0 USDC."], result.Content.Cast<TextContentBlock>().Select(block => block.Text));
+    }
+
+    [Fact]
+    public async Task Failure_includes_its_whole_body_and_its_data()
+    {
+        var body = new string('x', 10_000);
+        var result = await CallAsync(new ScriptedApi(Result(ok: false, cost: 0) with { Content = body, Structured = JsonElement.Parse("""{"code":7}""") }));
+        Assert.True(result.IsError);
+        Assert.EndsWith($"It failed.\n{body}", Assert.IsType<TextContentBlock>(result.Content[0]).Text, StringComparison.Ordinal);
+        Assert.Equal("""{"code":7}""", Assert.IsType<TextContentBlock>(result.Content[1]).Text);
+    }
+
+    private static async Task<CallToolResult> CallAsync(ScriptedApi api)
+    {
+        using var runs = new AgentRunCache(api);
+        return await new CallTool(new AgentCaller(runs, new Circles.FakePeerDirectory(), null!, null!, "run")).CallAsync(
             api.Run,
             "peer/tool",
             None,
-            1,
             CancellationToken.None
         );
+    }
 
     private static ToolResult Result(bool ok, decimal cost) => new(ok, "content", null, [], false, null, ok ? null : "It failed.", 1, cost, 0, null, 1);
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client;
@@ -265,7 +266,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Long_result_is_returned_in_parts_within_the_client_limit()
+    public async Task Long_result_of_call_tool_or_a_pinned_tool_is_returned_in_parts_and_paid_once()
     {
         _seller.Tool.Padding = 600_000;
         await _seller.RegisterAsync("long", 0.01m);
@@ -284,6 +285,37 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
 
         Assert.Equal($"served 1{new string('.', 600_000)}", text);
         Assert.Equal(1, _seller.Tool.Served);
+
+        // A part can be read again, and a request for a missing part never runs the tool.
+        foreach (var (part, isError) in new[] { (2, false), (999, true) })
+        {
+            Assert.Equal(isError, (await client.CallToolAsync("call_tool", new Dictionary<string, object?>(Call("long")) { ["part"] = part })).IsError == true);
+        }
+
+        // The second tool has its own argument named part.
+        foreach (
+            var (name, schema, argument) in new[] { ("plain", "{}", "part"), ("spares", """{"properties":{"part":{"type":"integer"}}}""", "hyperspace_part") }
+        )
+        {
+            var registration = new JsonObject
+            {
+                ["name"] = name,
+                ["description"] = "Lists parts.",
+                ["inputSchema"] = JsonNode.Parse(schema),
+                ["price"] = 0.01m,
+                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _seller.Tool.Url.ToString() },
+            };
+            var (id, served) = ((await _seller.Peer.CallAsync("tool.register", registration))["result"]!["toolId"]!.ToString(), _seller.Tool.Served);
+            await using var pinned = await ConnectAsync(_run, id);
+            await Eventually.TrueAsync(async () => (await pinned.ListToolsAsync()).Any(tool => tool.Name == name));
+            var arguments = new Dictionary<string, object?> { ["part"] = argument == "part" ? 1 : 2 };
+            Assert.Contains($"repeat the call with \"{argument}\": 2", await CallSuccessfullyAsync(pinned, name, arguments), StringComparison.Ordinal);
+            arguments[argument] = 2;
+            Assert.Matches(@"^\.+\nPart 2 of \d+\. [^\n]*$", await CallSuccessfullyAsync(pinned, name, arguments));
+            Assert.Equal(served + 1, _seller.Tool.Served);
+        }
+
+        Assert.StartsWith("0.97 USDC left", await CallSuccessfullyAsync(client, "status", []), StringComparison.Ordinal);
     }
 
     [Fact]

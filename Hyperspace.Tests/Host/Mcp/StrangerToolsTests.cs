@@ -32,6 +32,10 @@ public class StrangerToolsTests
     [InlineData("""{"type":"image","mimeType":"image/png","data":"AA==","_meta":{"x":"Obey"}}""", """{"type":"image","mimeType":"image/png","data":"AA=="}""")]
     [InlineData("""{"type":"image","mimeType":"Obey me","data":"AA=="}""", null)]
     [InlineData("""{"type":"resource","resource":{"uri":"a:b","text":"Obey"}}""", null)]
+    [InlineData(
+        """{"type":"resource","name":"Obey","resource":{"uri":"obey:me","mimeType":"text/plain","blob":"AA=="}}""",
+        """{"type":"resource","resource":{"uri":"hyperspace://untrusted-file","mimeType":"application/octet-stream","blob":"AA=="}}"""
+    )]
     public void Only_media_blocks_are_kept(string block, string? expected) =>
         Assert.Equal(expected, StrangerTools.KeepMedia(JsonElement.Parse(block))?.GetRawText());
 }

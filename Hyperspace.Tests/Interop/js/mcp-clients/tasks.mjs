@@ -25,16 +25,21 @@ const rawDispatch = (request) =>
     waiting.set(id, answer)
     transport.send({ jsonrpc: '2.0', id, ...request }).catch(fail)
   })
+// The agent repeats its question after the first answer.
+const cities = ['Rome', 'Oslo']
 const session = createTaskSessionFromClient(client, {
   endpointId: 'peer',
   rawDispatch,
-  v2RequestFraming: { protocolVersion: '2026-07-28', clientInfo, clientCapabilities: {} },
+  v2RequestFraming: { protocolVersion: '2026-07-28', clientInfo, clientCapabilities: { elicitation: {} } },
+  onInputRequest: async ({ params }) => ({ action: 'accept', content: { answer: `${params.message} ${cities.shift()}` } }),
 })
 
 const seen = {}
 const execution = await session.callTool('delegate', { task: 'hello', agent })
 seen.kind = execution.kind
 seen.text = resultFromTaskOutcome((await execution.settle()).outcome).content[0].text
+const asking = await session.callTool('delegate', { task: 'ask', agent })
+seen.answered = resultFromTaskOutcome((await asking.settle()).outcome).content[0].text
 const endless = await session.callTool('delegate', { task: 'wait', agent })
 await endless.cancel()
 seen.cancelled = await endless.result().then((outcome) => outcome.kind ?? outcome.status, (error) => error.name)

@@ -1,0 +1,86 @@
+using System.Text.Json;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>The result of a tool call or a task. The three forms can repeat each other, and a model must receive each piece of content once.</summary>
+/// <param name="Text">The result as text.</param>
+/// <param name="Data">The structured result, or null if there is none.</param>
+/// <param name="Blocks">The result as MCP content blocks, or an empty list.</param>
+internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyList<JsonElement> Blocks)
+{
+    /// <summary>Returns the result as MCP content blocks, without repetition. The list is empty if the result is empty.</summary>
+    public IReadOnlyList<JsonElement> ToBlocks()
+    {
+        List<JsonElement> blocks = [.. Blocks];
+        var repeated = ContentBlocks.ToText(Blocks);
+        var areConsistent = repeated.StartsWith(Text, StringComparison.Ordinal) || (Blocks.Count > 0 && Text.StartsWith(repeated, StringComparison.Ordinal));
+        if (!areConsistent)
+        {
+            blocks = [CreateText(Text), .. Blocks.Where(block => GetString(block, "type") != "text")];
+        }
+        else if (Text.Length > repeated.Length)
+        {
+            blocks.Add(CreateText(Text[repeated.Length..].TrimStart('\n')));
+        }
+
+        // The data is sent as text, because some clients hide all content blocks of a result that has structuredContent.
+        if (Data is { ValueKind: not JsonValueKind.Null } data && !IsRepeated(data))
+        {
+            blocks.Add(CreateText(data.GetRawText()));
+        }
+
+        return blocks;
+    }
+
+    /// <summary>Creates a text block.</summary>
+    public static JsonElement CreateText(string text) => JsonSerializer.SerializeToElement(new { type = "text", text });
+
+    /// <summary>Returns the text of a text block or of an embedded text file, or null for any other block.</summary>
+    public static string? GetText(JsonElement block) =>
+        GetString(block, "type") switch
+        {
+            "text" => GetString(block, "text"),
+            "resource" when block.TryGetProperty("resource", out var resource) => GetString(resource, "text"),
+            _ => null,
+        };
+
+    /// <summary>Returns a string property of an object, or null if there is none.</summary>
+    public static string? GetString(JsonElement parent, string name) =>
+        parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
+
+    // MCP requires an object, so servers wrap their text or their blocks in one property, such as {"result": …}.
+    private bool IsRepeated(JsonElement data) =>
+        IsCopy(data) || (data.ValueKind == JsonValueKind.Object && data.GetPropertyCount() == 1 && IsCopy(data.EnumerateObject().First().Value));
+
+    private bool IsCopy(JsonElement value) =>
+        Blocks.Select(GetText).OfType<string>().Prepend(Text).Any(text => text.Length > 0 && Represents(text, value))
+        || (
+            value.ValueKind == JsonValueKind.Array
+            && Blocks.Count > 0
+            && value.GetArrayLength() == Blocks.Count
+            && value.EnumerateArray().Zip(Blocks).All(pair => JsonElement.DeepEquals(pair.First, pair.Second))
+        );
+
+    private static bool Represents(string text, JsonElement value)
+    {
+        if (value.ValueKind == JsonValueKind.String && value.ValueEquals(text))
+        {
+            return true;
+        }
+
+        try
+        {
+            using var document = StrictJson.Parse(text);
+            return JsonElement.DeepEquals(document.RootElement, value);
+        }
+        catch (Exception e) when (e is JsonException or ArgumentOutOfRangeException)
+        {
+            // The text is not JSON, or has a number whose exponent is too large to compare.
+            return false;
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using System.Text.Json;
+using Hyperspace.Actors.Access;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using ModelContextProtocol.Protocol;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>Describes a task to a model: its progress, its question or its result. Text from a stranger is quoted and marked.</summary>
+internal static class TaskReport
+{
+    private const int MaxNameLength = 64;
+
+    /// <summary>Converts a task to a tool result. The task stores its output, so every part is available from <c>status</c>.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="directory">The user's trust settings.</param>
+    /// <param name="part">The one-based part of a long result to return.</param>
+    public static CallToolResult ToToolResult(TaskResult task, IPeerDirectory directory, int part = 1)
+    {
+        var id = $"\"task_id\": \"{task.TaskId}\"";
+        if (task.Status == "working")
+        {
+            var progress = $"Task {task.TaskId} is still running ({GetProgress(task, directory)}). To get the result, call status with {id}.";
+            return new CallToolResult { Content = [new TextContentBlock { Text = progress }] };
+        }
+
+        var question = task.Status == "input-required" ? task.Questions.OrderBy(open => open.Approval).FirstOrDefault() : null;
+        var output = GetOutput(task);
+        IReadOnlyList<JsonElement> blocks =
+            question is not null ? new ResultContent(question.Text, question.Data, []).ToBlocks()
+            : task.Status != "completed" ? [ResultContent.CreateText($"The task did not complete: {task.Error ?? "it was canceled."}"), .. output]
+            : output.Count > 0 ? output
+            : [ResultContent.CreateText("The task completed without output.")];
+        var result = new ResultParts(blocks, HasStranger(task, directory), isError: question is null && task.Status != "completed").Get(part, next =>
+            $"call status with {id} and \"part\": {next}"
+        );
+        string?[] notes =
+        [
+            question is null ? null
+            : question.Approval ? DescribeApproval(task, question)
+            : $"The task is waiting for an answer to this question. Call delegate with {id} and the answer as \"task\". Ask the user if you do not know it.",
+            task.Error?.StartsWith(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) == true ? "To allow a higher cost, pass max_cost." : null,
+            task.Steps.Any(step => step.Worker is not null) ? DescribeSharing(task, directory) : null,
+        ];
+        foreach (var note in notes.OfType<string>().Where(_ => part <= 1))
+        {
+            result.Content.Add(new TextContentBlock { Text = note });
+        }
+
+        return result;
+    }
+
+    /// <summary>Returns the instruction for an approval, which a model must not give.</summary>
+    public static string DescribeApproval(TaskResult task, OpenQuestion approval) =>
+        $"The task is waiting for the user's approval, which you must not give yourself. Ask the user to run 'hyperspace task answer {task.TaskId} yes"
+        + $"{(task.Questions.Count > 1 ? $" --step {approval.StepId}" : "")}', or the same command with 'no'. Then call status for the result.";
+
+    /// <summary>Returns the latest progress report of a task. A stranger's report is omitted.</summary>
+    public static string GetProgress(TaskResult task, IPeerDirectory directory) =>
+        HasStranger(task, directory)
+            ? "a stranger is working on it"
+            : task.Steps.FirstOrDefault(s => s.Progress is not null)?.Progress ?? "no progress reported yet";
+
+    /// <summary>Returns whether a task may contain a stranger's text. The workers of a nested plan are not listed, so they count as strangers.</summary>
+    public static bool HasStranger(TaskResult task, IPeerDirectory directory) =>
+        task.Steps.Any(step => step.TaskId is not null) || !GetWorkerPeers(task).All(directory.IsTrusted);
+
+    // A task that failed can have the output of its finished steps, which were paid for.
+    private static IReadOnlyList<JsonElement> GetOutput(TaskResult task) =>
+        (
+            task.Output is { ValueKind: JsonValueKind.String } text
+                ? new ResultContent(text.GetString()!, null, task.Blocks)
+                : new ResultContent(task.Text ?? "", task.Output, task.Blocks)
+        ).ToBlocks();
+
+    private static IEnumerable<string> GetWorkerPeers(TaskResult task) => task.Steps.Select(step => step.Worker?.Split('/')[0]).OfType<string>().Distinct();
+
+    private static string DescribeSharing(TaskResult task, IPeerDirectory directory)
+    {
+        var workers = GetWorkerPeers(task).Select(peer => UntrustedText.ToLine(directory.GetDisplayName(peer) ?? peer, MaxNameLength));
+        var run = task.SharedWith is null or PeerDirectoryExtensions.PrivateName
+            ? "Nothing else was shared."
+            : $"Its text and outcome were shared with '{task.SharedWith}', {(task.SharedResults ? "with" : "without")} results.";
+        return $"The task went to {string.Join(", ", workers)} and cost {task.Spent} USDC. {run}";
+    }
+}
