@@ -1034,6 +1034,8 @@ class OpenQuestion(Record):
     """Structured data that came with the question, or the input to approve."""
     approval: bool
     """Whether the plan requests an approval. Otherwise, a worker asked the question."""
+    round: int
+    """The number of earlier questions in the step's attempt. It distinguishes a question from its repetition."""
 
 
 class PartHealth(Record):

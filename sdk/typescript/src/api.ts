@@ -2421,6 +2421,8 @@ export interface OpenQuestion {
   data: unknown
   /** Whether the plan requests an approval. Otherwise, a worker asked the question. */
   approval: boolean
+  /** The number of earlier questions in the step's attempt. It distinguishes a question from its repetition. */
+  round: number
 }
 
 /** The health of one component of a peer. */
