@@ -116,12 +116,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
         if (command is SessionCommands.Abandon abandon)
         {
-            if (_state?.IdempotentOperations.GetValueOrDefault(abandon.IdempotencyKey)?.Reserved is { ChannelKey: { } channel } payment)
-                _registry
-                    .Get<ActorKeys.PayerChannels>()
-                    .Forward(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId));
-            else
-                Sender.Tell(new Refusal(ErrorCodes.NotFound, $"The session has no paid call with idempotency key '{abandon.IdempotencyKey}'."));
+            ClaimRefund(abandon);
             return;
         }
 
@@ -146,6 +141,19 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             });
         else
             Sender.Tell(CreateReply(_state!, command));
+    }
+
+    private void ClaimRefund(SessionCommands.Abandon abandon)
+    {
+        if (_state?.IdempotentOperations.GetValueOrDefault(abandon.IdempotencyKey)?.Reserved is not { ChannelKey: { } channel } payment)
+        {
+            Sender.Tell(new Refusal(ErrorCodes.NotFound, $"The session has no paid call with idempotency key '{abandon.IdempotencyKey}'."));
+            return;
+        }
+
+        _registry.Get<ActorKeys.PayerChannels>().Forward(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId));
+        if (_state.DecideRefundClaim(abandon.IdempotencyKey) is { } claimed)
+            PersistEvent(ActorRefs.Nobody, claimed, _ => Self.Tell(new PollPayment(payment.ReservationId, _options.InitialResolveDelay)));
     }
 
     private void PersistEvent(IActorRef replyTo, ISessionEvent evt, Action<SessionState> onPersisted)

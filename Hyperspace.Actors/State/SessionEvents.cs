@@ -34,6 +34,9 @@ internal static class SessionEvents
     /// <summary>An event that records how much of a completed operation's cost was refunded. An amount of zero means that nothing was refunded.</summary>
     public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent;
 
+    /// <summary>A refund was claimed for a completed operation that was not awaiting one.</summary>
+    public sealed record RefundClaimed(string IdempotencyKey) : ISessionEvent;
+
     /// <summary>A reservation was released in full because the operation cost nothing.</summary>
     public sealed record Released(string ReservationId, TraceStep Step) : ISessionEvent
     {

@@ -30,6 +30,11 @@ internal static class SessionJournal
                 record => new ReservationRefundedV1 { ReservationId = record.ReservationId, Amount = ToMessage(record.Amount) },
                 message => new SessionEvents.Refunded(message.ReservationId, ToRecord(message.Amount))
             )
+            .Map<SessionEvents.RefundClaimed, RefundClaimedV1>(
+                "session-refund-claimed:1",
+                record => new RefundClaimedV1 { IdempotencyKey = record.IdempotencyKey },
+                message => new SessionEvents.RefundClaimed(message.IdempotencyKey)
+            )
             .Map<SessionEvents.Released, ReservationReleasedV1>(
                 "session-released:1",
                 record => new ReservationReleasedV1

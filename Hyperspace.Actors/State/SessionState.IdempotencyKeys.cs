@@ -82,6 +82,20 @@ internal sealed partial record SessionState
             : null;
     }
 
+    /// <summary>Returns the event that makes a fully charged operation refundable, or null if it is running, refundable or already refunded.</summary>
+    public SessionEvents.RefundClaimed? DecideRefundClaim(string idempotencyKey) =>
+        IdempotentOperations.GetValueOrDefault(idempotencyKey) is { Step: { } step, Reserved: { ChannelKey: not null } reserved }
+        && Trace[step].Cost == reserved.Amount
+        && !Refundable.ContainsKey(reserved.ReservationId)
+            ? new SessionEvents.RefundClaimed(idempotencyKey)
+            : null;
+
+    private SessionState AwaitRefund(IdempotentOperation operation) =>
+        this with
+        {
+            Refundable = Refundable.Add(operation.Reserved.ReservationId, (operation.Reserved.ChannelKey!, operation.Step!.Value)),
+        };
+
     private SessionDecision DecideRestore(SessionCommands.RestoreResult restore)
     {
         if (!IdempotentOperations.TryGetValue(restore.IdempotencyKey, out var known) || known.Step is not { } at)

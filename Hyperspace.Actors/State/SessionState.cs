@@ -110,6 +110,7 @@ internal sealed partial record SessionState
                 Refundable = state.Refundable.Add(committed.ReservationId, (channel, state.Trace.Count)),
             },
             (_, SessionEvents.Committed committed) => state.Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer),
+            (_, SessionEvents.RefundClaimed claimed) => state.AwaitRefund(state.IdempotentOperations[claimed.IdempotencyKey]),
             (_, SessionEvents.Refunded refunded) => state.Refund(refunded),
             (_, SessionEvents.Released released) => state.Complete(released.ReservationId, released.Step, released.MayHaveRun, result: null),
             (_, SessionEvents.Restored restored) => state.Restore(restored),
