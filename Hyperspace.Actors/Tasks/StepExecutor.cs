@@ -9,6 +9,7 @@ using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -115,7 +116,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     public Task<bool> WaitUntilLostAsync(ToolId worker, TimeSpan age, CancellationToken cancellationToken) =>
         GetRemotePeer(worker) is { } peer ? network.Heartbeats.WaitUntilLostAsync(peer, age, cancellationToken) : Task.FromResult(false);
 
-    /// <summary>Withdraws an attempt from a replaced worker: requests a refund, ends the call, and notifies the worker. Safe to repeat.</summary>
+    /// <summary>Withdraws an attempt from its worker: requests a refund, ends the call, and notifies the worker. Safe to repeat.</summary>
     public async Task AbandonAsync(TaskId task, TaskEffects.Abandon abandon, CancellationToken cancellationToken)
     {
         // The refund is requested first, because the aborted call queries the payee, and a response without a refund is final.
@@ -129,8 +130,17 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
     }
 
-    /// <summary>Sends a cancellation to the worker or subtask that is executing a step.</summary>
-    public async Task CancelAsync(TaskState state, StepState step)
+    /// <summary>Records a failed call in the reputation of a worker's peer.</summary>
+    public void ReportUnresponsive(TaskId task, ToolId worker)
+    {
+        if (GetRemotePeer(worker) is { } peer && services.Registry.TryGet<ActorKeys.Reputation>(out var reputation))
+        {
+            reputation.Tell(new ReputationCommands.CallCompleted(peer.ToString(), Ok: false, SessionId: TaskServices.GetSessionId(task)), ActorRefs.NoSender);
+        }
+    }
+
+    /// <summary>Sends a cancellation to the worker or subtask that is executing a step. Claims the refund if the worker returns no outcome.</summary>
+    public async Task CancelAsync(TaskState state, StepState step, CancellationToken cancellationToken)
     {
         var subtaskId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
         if (step.Worker is not { } worker)
@@ -142,9 +152,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             // An agent may have spent the price on subtasks, so it is paid for work that the caller no longer wants.
             await workers.CancelAsync(worker, subtaskId.Value).ConfigureAwait(false);
         }
-        else
+        else if (await EndCallAsync(state, step, worker).ConfigureAwait(false) is { Refusal.Code: not ErrorCodes.NotFound })
         {
-            await EndCallAsync(state, step, worker).ConfigureAwait(false);
+            await AbandonAsync(state.Begun.Id, new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker), cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -186,6 +186,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                     .AbandonAsync(_id, abandon, _stopping.Token)
                     .PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportUnlessCanceled);
                 break;
+            case TaskEffects.ReportUnresponsive(var worker):
+                _executor.ReportUnresponsive(_id, worker);
+                break;
             case TaskEffects.CallTool(var step, var worker):
                 PipeToSelf(_executor.CallToolAsync(state, step, worker), reply => new ToolReplied(step.Step.Id, step.Attempt, reply));
                 break;
@@ -347,7 +350,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     {
         foreach (var step in steps)
         {
-            _executor.CancelAsync(_execution.State!, step).PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportException);
+            _executor
+                .CancelAsync(_execution.State!, step, _stopping.Token)
+                .PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportUnlessCanceled);
         }
 
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);

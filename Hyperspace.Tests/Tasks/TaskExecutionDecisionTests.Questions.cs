@@ -244,6 +244,7 @@ public partial class TaskExecutionDecisionTests
         }
 
         Assert.Equal((WorkStatus.Completed, ErrorCodes.TooLarge), (task.State.GetStep("a").Status, task.State.Ended?.Error?.Code));
+        Assert.Equal("b", task.Single<TaskEffects.Abandon>().StepId);
     }
 
     [Fact]

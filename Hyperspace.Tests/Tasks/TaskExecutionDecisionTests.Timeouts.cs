@@ -24,6 +24,7 @@ public partial class TaskExecutionDecisionTests
         task.Do(t => t.OnAlternativeSearched(Step, 1, isFound: true, task.Now)).Single<TaskEffects.EndCall>();
         Assert.Empty(task.Reply(Stopped).Effects);
         var step = task.Do(t => t.OnCallEnded(Step, 1, Stopped, task.Now)).Single<TaskEffects.Route>().Step;
+        Assert.Equal(First.Worker, task.Single<TaskEffects.ReportUnresponsive>().Worker);
         Assert.Equal((First.Worker, ErrorCodes.Timeout), (Assert.Single(step.FailedWorkers), step.Error?.Code));
         Assert.Equal(WorkStatus.Completed, task.Route(Second).Reply(Success).State.Ended?.Status);
     }
@@ -66,6 +67,38 @@ public partial class TaskExecutionDecisionTests
         task.Single<TaskEffects.EndCall>();
         task.Reply(Error(ErrorCodes.Timeout)).Do(t => t.OnCallEnded(Step, 1, Success, task.Now));
         Assert.Equal((WorkStatus.Completed, "\"3\""), (task.State.Ended?.Status, task.State.GetOutput()));
+        Assert.DoesNotContain(task.Effects, effect => effect is TaskEffects.ReportUnresponsive or TaskEffects.Abandon);
+    }
+
+    [Theory]
+    [InlineData(ErrorCodes.AlreadyServed)]
+    [InlineData(ErrorCodes.TooLarge)]
+    public void Refund_is_claimed_for_a_result_that_cannot_be_fetched(string code)
+    {
+        var claim = new TaskEffects.Abandon(Step, 1, First.Worker!.Value);
+        Assert.Equal(claim, Driver.Funded().Route(First).Reply(Error(code)).Single<TaskEffects.Abandon>());
+
+        var overdue = Driver.Funded().Route(First).Do(t => t.OnDeadlinePassed(DateTimeOffset.UnixEpoch));
+        Assert.Equal(claim, overdue.Do(t => t.OnCallEnded(Step, 1, Error(code), overdue.Now)).Single<TaskEffects.Abandon>());
+    }
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(5, 1)]
+    public void Refund_is_claimed_for_an_oversized_output_only_if_it_was_charged(uint cost, int claims)
+    {
+        var oversized = Stopped with { Error = ErrorText.Format(ErrorCodes.TooLarge, "Too large."), Cost = Amount.MicroUsdc(cost) };
+        Assert.Equal(claims, Driver.Funded().Route(First).Reply(oversized).Effects.OfType<TaskEffects.Abandon>().Count());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Question_after_the_deadline_fails_the_task_and_its_refund_is_claimed(bool hasTimerFired)
+    {
+        var task = Driver.Funded().Route(First).Wait(7200);
+        task.Do(t => hasTimerFired ? t.OnDeadlinePassed(task.Now) : t).Reply(WhichCity).Single<TaskEffects.Abandon>();
+        Assert.Equal(ErrorCodes.Timeout, task.State.Ended?.Error?.Code);
     }
 
     [Fact]

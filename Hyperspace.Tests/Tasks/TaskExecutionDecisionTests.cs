@@ -64,6 +64,7 @@ public partial class TaskExecutionDecisionTests
 
         var abandon = new TaskEffects.Abandon(Step, 1, First.Worker!.Value);
         Assert.Equal(abandon, task.Do(t => t.OnReplacementRouted(search, Second, task.Now)).Single<TaskEffects.Abandon>());
+        Assert.Equal(First.Worker, task.Single<TaskEffects.ReportUnresponsive>().Worker);
         Assert.Equal((Second.Worker!.Value, 0), (task.Single<TaskEffects.CallTool>().Worker, task.State.GetStep(Step).Failures));
         Assert.Empty(task.Do(t => t.OnToolReplied(Step, 1, Success, task.Now)).Effects);
 

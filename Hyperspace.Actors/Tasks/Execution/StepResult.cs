@@ -24,6 +24,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     /// <inheritdoc cref="TaskStepView.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];
 
+    /// <summary>Whether the worker may hold the price of a result that it cannot deliver.</summary>
+    public bool IsUndeliverable { get; init; }
+
     /// <summary>Converts the reply to a tool call into a step result.</summary>
     /// <param name="reply">The tool's result or the refusal.</param>
     /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
@@ -31,7 +34,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     public static StepResult From(Reply<InvocationResult> reply, string? schema, Amount zero) =>
         reply.Value switch
         {
-            null => From(reply.Refusal!, zero),
+            null => From(reply.Refusal!, zero) with { IsUndeliverable = reply.Refusal!.Code is ErrorCodes.AlreadyServed or ErrorCodes.TooLarge },
             { Ok: true } result => FromSuccess(result, schema, NormalizeCost(zero, result.Cost)),
 
             // Another worker would spend its time on an equally large output.
@@ -40,7 +43,10 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
                 null,
                 ErrorText.Parse(error),
                 NormalizeCost(zero, result.Cost)
-            ),
+            )
+            {
+                IsUndeliverable = !result.Cost.IsZero,
+            },
             var result => new StepResult(
                 result.IsLost ? null : StepOutcome.Failed,
                 null,

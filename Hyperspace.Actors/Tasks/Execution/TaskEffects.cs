@@ -55,8 +55,11 @@ internal static class TaskEffects
     /// <param name="Age">The time for which the attempt is assumed to have run. A greater age means fewer heartbeats and a longer timeout.</param>
     public sealed record WatchWorker(string StepId, int Attempt, ToolId Worker, TimeSpan Age) : ITaskEffect;
 
-    /// <summary>Withdraws an attempt from a worker that was replaced, and requests a refund. The action is idempotent.</summary>
+    /// <summary>Withdraws an attempt whose result will not be used, and requests a refund. The action is idempotent.</summary>
     public sealed record Abandon(string StepId, int Attempt, ToolId Worker) : ITaskEffect;
+
+    /// <summary>Lowers the reputation of a worker that hung or was lost. The aborted call does not, because it cannot know why it was aborted.</summary>
+    public sealed record ReportUnresponsive(ToolId Worker) : ITaskEffect;
 
     /// <summary>An action that calls a step's worker and passes the reply to <see cref="TaskExecution.OnToolReplied"/>.</summary>
     public sealed record CallTool(StepState Step, ToolId Worker) : ITaskEffect;

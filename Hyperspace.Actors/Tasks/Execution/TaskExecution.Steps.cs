@@ -103,7 +103,9 @@ internal sealed partial record TaskExecution
         }
 
         var error = new Refusal(ErrorCodes.PeerUnreachable, $"The worker {step.Worker} was unreachable and was replaced.");
-        return Persist(
+
+        // An unsent call has already reported its own failure.
+        return (search.IsUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value))).Persist(
             new TaskEvents.StepEnded(id, step.Attempt, StepOutcome.Replaced, null, error, Zero, now),
             new TaskEvents.StepStarted(id, step.Attempt + 1, other, replacement.Input, now) { PriceMicro = replacement.Price?.MicroUnits }
         );
@@ -187,16 +189,23 @@ internal sealed partial record TaskExecution
             Text = result.Text,
             Blocks = result.Blocks,
         };
-        if (CheckLimits(step, ended) is { } exceeded)
+        var exceeded = CheckLimits(step, ended);
+        if (exceeded is not null)
         {
             ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, StepOutcome.Fatal, null, exceeded, result.Cost, now);
         }
 
+        // The caller ends with either the result or the price.
+        var task =
+            (exceeded is not null || result.IsUndeliverable) && step.Worker is { } worker
+                ? Emit(new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker))
+                : this;
+
         // A nested plan can still be waiting for an answer when another step fails the task.
         var next = TaskState.Apply(State, ended);
         return next.DecideEnd(now) is { } taskEnded
-            ? Emit(new TaskEffects.Persist([ended, taskEnded]) { StepsToCancel = [.. next.GetRunningSteps()] })
-            : Persist(ended);
+            ? task.Emit(new TaskEffects.Persist([ended, taskEnded]) { StepsToCancel = [.. next.GetRunningSteps()] })
+            : task.Persist(ended);
     }
 
     private Refusal? CheckLimits(StepState step, TaskEvents.StepEnded ended) =>
@@ -207,6 +216,8 @@ internal sealed partial record TaskExecution
             )
         : ended.End == StepOutcome.Asked && step.QuestionCount >= TaskLimits.MaxQuestions
             ? new Refusal(ErrorCodes.ToolFailed, $"The worker asked more than {TaskLimits.MaxQuestions} questions. Put the missing details in the task.")
+        : ended.End == StepOutcome.Asked && (IsOverdue || State.GetRemainingTime(ended.At) <= TimeSpan.Zero)
+            ? new Refusal(ErrorCodes.Timeout, "The worker's question arrived after the task's deadline. Resume the task with a longer timeout.")
         : null;
 
     private TaskExecution Route(StepState step, ActiveStep active) => WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined));

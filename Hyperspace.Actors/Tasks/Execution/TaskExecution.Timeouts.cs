@@ -60,8 +60,9 @@ internal sealed partial record TaskExecution
         }
 
         var error = IsOverdue ? CreateTimeout(now).Error : CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
-        var next = result.End is null ? Emit(new TaskEffects.Abandon(stepId, attempt, step.Worker!.Value)) : this;
-        return next.EndStep(step, new StepResult(StepOutcome.Failed, null, error, result.Cost), now);
+        var failed = new StepResult(StepOutcome.Failed, null, error, result.Cost) { IsUndeliverable = result.End is null || result.IsUndeliverable };
+        var isUnsent = reply.Refusal is { Code: ErrorCodes.NotFound };
+        return (isUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value))).EndStep(step, failed, now);
     }
 
     private static Refusal CreateStepTimeout(StepState step, TimeSpan elapsed) =>
