@@ -216,6 +216,25 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         Assert.Equal((status, reason), ((int)response.StatusCode, error["details"]![0]!["reason"]!.GetValue<string>()));
     }
 
+    [Fact]
+    public async Task Message_cannot_decide_an_approval()
+    {
+        var run = JsonNode.Parse("""{"task":"x","plan":{"steps":[{"id":"ok","approval":"Send?"}]}}""")!.AsObject();
+        var taskId = (string)(await peer.CallAsync("recursive.run", run))["result"]!["taskId"]!;
+        var message = new
+        {
+            messageId = "m",
+            role = "ROLE_USER",
+            taskId,
+            parts = new[] { new { text = "yes" } },
+        };
+        using var response = await peer.Http.PostAsJsonAsync("a2a/message:send", new { message });
+        var error = (await response.Content.ReadFromJsonAsync<JsonObject>())!["error"]!;
+        Assert.Equal("UNSUPPORTED_OPERATION", (string?)error["details"]![0]!["reason"]);
+        Assert.Contains($"hyperspace task answer {taskId}", (string?)error["message"], StringComparison.Ordinal);
+        Assert.Equal("input-required", (string?)(await peer.CallAsync("recursive.get", new JsonObject { ["taskId"] = taskId }))["result"]!["status"]);
+    }
+
     private static A2aTaskSubmission Read(string message) => A2aTaskSubmission.Parse(Parse($$"""{"message":{{message}}}"""), null);
 
     private static JsonElement Parse(string json) => JsonSerializer.Deserialize<JsonElement>(json);
