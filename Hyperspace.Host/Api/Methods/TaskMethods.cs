@@ -44,7 +44,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                     var task = request.Wait
                         ? await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(new TaskId(request.TaskId)), MaxWaitDuration, ct)
                         : await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: ct);
-                    return ToApi(task) with { Input = request.WithInput ? ParseJson(task.Request.Input) : null };
+                    return ToApi(await RunningTaskCost.UpdateAsync(actors, task, ct)) with { Input = request.WithInput ? ParseJson(task.Request.Input) : null };
                 }
             ),
             ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),

@@ -1,9 +1,15 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Host;
@@ -290,6 +296,36 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
         {
             await provider.DisposeAsync();
         }
+    }
+
+    [Fact]
+    public async Task Spent_includes_a_running_step_and_follows_a_refund_that_is_claimed_after_the_step_was_charged()
+    {
+        var answer = new TaskCompletionSource<JsonNode?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var agent = await TaskAgent.ServeAsync(seller.Peer.Api, seller.Peer.Token, "slow", (_, _) => answer.Task, (double)Price);
+        var plan = JsonNode.Parse(
+            """{"steps":[{"id":"outer","plan":{"steps":[{"id":"a","taskType":"slow"},{"id":"ok","approval":"Use it?","after":["a"]}]}}]}"""
+        );
+        var task = await CallAsync(
+            buyer,
+            "recursive.run",
+            new
+            {
+                task = "x",
+                sessionId = _session,
+                wait = false,
+                plan,
+            }
+        );
+        var taskId = (string)task["taskId"]!;
+        await Eventually.PollAsync(() => CallAsync(buyer, "recursive.get", new { taskId }), view => (decimal)view["spent"]! == Price);
+
+        answer.SetResult("done");
+        Assert.Equal(Price, (decimal)(await CallAsync(buyer, "recursive.get", new { taskId, wait = true }))["spent"]!);
+        var session = TaskServices.GetSessionId(TaskValidation.GetSubtaskId(new(taskId), "outer", 1));
+        await buyer.Services.GetRequiredService<PeerActors>().AskAsync<ActorKeys.Sessions, PayerChannelView>(new SessionCommands.Abandon(session, "a.1"));
+        await CallAsync(buyer, "recursive.cancel", new { taskId });
+        await WaitForSpentAsync(0, task);
     }
 
     [Fact]

@@ -1,0 +1,56 @@
+using System.Globalization;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Reads the cost of a running task from the ledger. A step is paid when it starts, but the task learns the cost only when the step ends.</summary>
+internal static class RunningTaskCost
+{
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Returns the task with a cost that includes its running steps, or unchanged if the ledger does not respond in time.</summary>
+    public static async Task<TaskView> UpdateAsync(PeerActors actors, TaskView task, CancellationToken cancellationToken)
+    {
+        if (task.EndedAt is not null || task.Budget.IsZero || !task.Steps.Any(IsRunning))
+        {
+            return task;
+        }
+
+        try
+        {
+            var account = $"session:ses_{task.Id}";
+            var ledger = await actors.AskAsync<ActorKeys.Ledger, LedgerBalances>(
+                new LedgerCommands.GetBalances(account, null, 1),
+                QueryTimeout,
+                cancellationToken
+            );
+            var units = ledger.Balances.FirstOrDefault(entry => entry.Account == account && entry.Balance.Currency == task.Budget.Currency.Code)?.Balance.Units;
+            var spent = new Amount(ulong.TryParse(units, CultureInfo.InvariantCulture, out var micro) ? micro : 0, task.Budget.Currency);
+
+            // A nested plan pays from its own session.
+            foreach (var step in task.Steps.Where(step => step.Subtask is not null))
+            {
+                spent += step.Cost;
+                if (IsRunning(step))
+                {
+                    var subtask = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(step.Subtask!.Value), QueryTimeout, cancellationToken);
+                    spent += (await UpdateAsync(actors, subtask, cancellationToken)).Spent;
+                }
+            }
+
+            return task.Spent < spent ? task with { Spent = spent } : task;
+        }
+        catch (JsonRpcException)
+        {
+            // The task must stay readable while the ledger is being rebuilt or a subtask is starting.
+            return task;
+        }
+    }
+
+    private static bool IsRunning(TaskStepView step) => step is { Status: WorkStatus.Working } or { Status: WorkStatus.InputRequired, Subtask: not null };
+}
