@@ -16,6 +16,9 @@ internal sealed partial class MemoryActor
 {
     private const int MaxCatchUps = 1024;
 
+    // A slow stranger must not hold up the repair of replicas.
+    private static readonly TimeSpan MaxCatchUpWait = TimeSpan.FromSeconds(30);
+
     private readonly Dictionary<PeerId, Task> _catchUps = [];
     private bool _hadRecordsAtStart;
 
@@ -68,9 +71,11 @@ internal sealed partial class MemoryActor
         var peers = GetPossibleReplicas(_services.Ring.Placement)
             .Concat(_services.Ring.Closest)
             .Concat(_services.Rings.Find(_services.LocalPeerId)?.Members ?? []);
-        var pages = await Task.WhenAll(peers.Distinct().Where(_services.Ring.IsUsable).Select(peer => _services.Replicas.GetAuthoredRecordsAsync(peer, token)))
-            .ConfigureAwait(false);
-        return OpenOwn(pages.SelectMany(page => page));
+        var reads = peers
+            .Distinct()
+            .Where(_services.Ring.IsUsable)
+            .Select(peer => _services.Replicas.GetAuthoredRecordsAsync(peer, _services.LocalPeerId, token));
+        return [.. (await Task.WhenAll(reads).ConfigureAwait(false)).SelectMany(records => records).DistinctBy(record => record.Id)];
     }
 
     /// <summary>Fetches the own records that peers have and this peer lacks. Each peer is asked once after a start.</summary>
@@ -96,7 +101,9 @@ internal sealed partial class MemoryActor
             }
 
             // A failed attempt is repeated before the next repair.
-            return Task.WhenAll(due.Select(peer => _catchUps.GetValueOrDefault(peer) ?? Task.CompletedTask)).ContinueWith(_ => { }, TaskScheduler.Default);
+            return Task.WhenAll(due.Select(peer => _catchUps.GetValueOrDefault(peer) ?? Task.CompletedTask))
+                .WaitAsync(MaxCatchUpWait)
+                .ContinueWith(_ => { }, TaskScheduler.Default);
         }
     }
 
@@ -108,20 +115,15 @@ internal sealed partial class MemoryActor
         var vnodes = await _self.Ask<List<int>>(new CompareDigests(digests), MemoryServices.Timeout, token).ConfigureAwait(false);
         if (vnodes.Count > 0)
         {
-            var records = await _services.Replicas.GetAuthoredRecordsAsync(peer, vnodes, token).ConfigureAwait(false)
-                ?? throw new OperationCanceledException("The peer did not return its records.");
-            await _self.Ask<object>(new Fetched(OpenOwn(records), 0), MemoryServices.Timeout, token).ConfigureAwait(false);
+            var (records, hasFailed) = await _services.Replicas.ReadAuthoredAsync(peer, _services.LocalPeerId, vnodes, token).ConfigureAwait(false);
+            if (hasFailed)
+            {
+                throw new OperationCanceledException("The peer did not return its records.");
+            }
+
+            await _self.Ask<object>(new Fetched(records, 0), MemoryServices.Timeout, token).ConfigureAwait(false);
         }
     }
-
-    private List<MemoryRecord> OpenOwn(IEnumerable<ReadOnlyMemory<byte>> envelopes) =>
-        [
-            .. envelopes
-                .Select(bytes => MemoryRecord.Open(bytes, out _))
-                .OfType<MemoryRecord>()
-                .Where(record => record.Scope.Author == _services.LocalPeerId.ToString())
-                .DistinctBy(record => record.Id),
-        ];
 
     private void OnFetched(Fetched fetched)
     {

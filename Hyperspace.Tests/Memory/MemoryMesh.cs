@@ -168,12 +168,8 @@ internal sealed class MemoryMesh : IAsyncDisposable
         public async Task<int> CountHeldAsync() => (await AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())).StoredRecords;
 
         /// <summary>Returns the records of this peer that another peer stores.</summary>
-        public async Task<IReadOnlyList<MemoryRecord>> GetOwnRecordsAsync(Member replica) =>
-            [
-                .. (await new ReplicaClient(Node).GetAuthoredRecordsAsync(replica.Node.LocalPeer, CancellationToken.None)).Select(bytes =>
-                    MemoryRecord.Open(bytes, out _)!
-                ),
-            ];
+        public Task<IReadOnlyList<MemoryRecord>> GetOwnRecordsAsync(Member replica) =>
+            new ReplicaClient(Node).GetAuthoredRecordsAsync(replica.Id, Id, CancellationToken.None);
 
         public Task<T> AskAsync<T>(object command) => Engine.Get<ActorKeys.Memory>().Ask<T>(command, EngineFixture.Timeout);
 

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -76,12 +77,43 @@ internal sealed class ReplicaClient(IRpc rpc)
     }
 
     /// <summary>Asks a remote peer for all records that the local peer authored. If a call fails, returns the records received so far.</summary>
-    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> GetAuthoredRecordsAsync(PeerId peer, CancellationToken cancellationToken) =>
-        (await ReadAuthoredAsync(peer, [.. Enumerable.Range(0, MemoryLimits.VnodeCount)], cancellationToken).ConfigureAwait(false)).Records;
+    public async Task<IReadOnlyList<MemoryRecord>> GetAuthoredRecordsAsync(PeerId peer, PeerId author, CancellationToken cancellationToken) =>
+        (await ReadAuthoredAsync(peer, author, [.. Enumerable.Range(0, MemoryLimits.VnodeCount)], cancellationToken).ConfigureAwait(false)).Records;
 
-    /// <summary>Returns at least this peer's records that a peer stores in the given vnodes, which must be sorted. Returns null if a call fails.</summary>
-    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>?> GetAuthoredRecordsAsync(PeerId peer, List<int> vnodes, CancellationToken cancellationToken) =>
-        await ReadAuthoredAsync(peer, vnodes, cancellationToken).ConfigureAwait(false) is (var records, false) ? records : null;
+    /// <summary>Returns at least the local peer's verified records that a peer stores in the given sorted vnodes, and whether a call failed.</summary>
+    public async Task<(IReadOnlyList<MemoryRecord> Records, bool HasFailed)> ReadAuthoredAsync(
+        PeerId peer,
+        PeerId author,
+        List<int> vnodes,
+        CancellationToken cancellationToken
+    )
+    {
+        var (records, ids, request, bytes) = (new List<MemoryRecord>(), new HashSet<string>(StringComparer.Ordinal), new MemoryOwnRequest(), 0L);
+        while (bytes < MaxAuthoredBytes && vnodes.FindIndex(vnode => vnode >= request.Vnode) is >= 0 and var next)
+        {
+            request = vnodes[next] == request.Vnode ? request : new MemoryOwnRequest { Vnode = (uint)vnodes[next] };
+            var (reply, _) = await CallAsync(peer, RpcMethods.MemoryOwn, request, MemoryOwnReply.Parser, cancellationToken).ConfigureAwait(false);
+            if (reply is null)
+            {
+                return (records, true);
+            }
+
+            var before = records.Count;
+            var opened = reply.Envelopes.Select(envelope => MemoryRecord.Open(envelope.Memory, out _)).OfType<MemoryRecord>();
+            records.AddRange(opened.Where(record => record.Envelope.Author == author && ids.Add(record.Id)));
+
+            // A stranger could send pages forever, but it cannot forge the author's records.
+            if (records.Count == before)
+            {
+                break;
+            }
+
+            bytes += reply.CalculateSize();
+            request = new MemoryOwnRequest { Vnode = reply.Vnode, After = reply.Id };
+        }
+
+        return (records, false);
+    }
 
     /// <summary>Returns the fingerprints of the records that a peer stores for an author, by vnode. Returns null if the call fails.</summary>
     public async Task<IReadOnlyDictionary<int, VnodeDigest>?> GetDigestsAsync(PeerId peer, PeerId author, CancellationToken cancellationToken)
@@ -89,30 +121,6 @@ internal sealed class ReplicaClient(IRpc rpc)
         var request = new MemoryDigestRequest { Author = author.ToString() };
         var (reply, _) = await CallAsync(peer, RpcMethods.MemoryDigest, request, MemoryDigestReply.Parser, cancellationToken).ConfigureAwait(false);
         return reply?.Vnodes.Take(MemoryLimits.VnodeCount).DistinctBy(digest => digest.Number).ToDictionary(digest => (int)digest.Number);
-    }
-
-    private async Task<(List<ReadOnlyMemory<byte>> Records, bool HasFailed)> ReadAuthoredAsync(PeerId peer, List<int> vnodes, CancellationToken token)
-    {
-        var (records, request, bytes) = (new List<ReadOnlyMemory<byte>>(), new MemoryOwnRequest(), 0L);
-        while (bytes < MaxAuthoredBytes && vnodes.FindIndex(vnode => vnode >= request.Vnode) is >= 0 and var next)
-        {
-            request = vnodes[next] == request.Vnode ? request : new MemoryOwnRequest { Vnode = (uint)vnodes[next] };
-            var (reply, _) = await CallAsync(peer, RpcMethods.MemoryOwn, request, MemoryOwnReply.Parser, token).ConfigureAwait(false);
-            if (
-                reply is not { Envelopes.Count: > 0 }
-                || reply.Vnode < request.Vnode
-                || (reply.Vnode == request.Vnode && reply.Id.Span.SequenceCompareTo(request.After.Span) <= 0)
-            )
-            {
-                return (records, reply is null);
-            }
-
-            records.AddRange(reply.Envelopes.Select(envelope => envelope.Memory));
-            bytes += reply.Envelopes.Sum(envelope => (long)envelope.Length);
-            request = new MemoryOwnRequest { Vnode = reply.Vnode, After = reply.Id };
-        }
-
-        return (records, false);
     }
 
     /// <summary>Splits records into batches that each fit in one call.</summary>
