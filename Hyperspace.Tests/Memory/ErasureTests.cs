@@ -1,9 +1,13 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Tests.Circles;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -122,6 +126,42 @@ public sealed class ErasureTests
         }
 
         directory.Delete(recursive: true);
+    }
+
+    [Fact]
+    public void Largest_file_is_rebuilt_only_once_an_hour_after_a_burst()
+    {
+        var time = new FakeTimeProvider();
+        var budget = new RebuildBudget(time);
+        time.Advance(TimeSpan.FromDays(1));
+        var rebuilds = new List<int>();
+        for (var quarter = 0; quarter < 9; quarter++, time.Advance(TimeSpan.FromMinutes(15)))
+        {
+            rebuilds.AddRange(budget.TrySpend(SqliteEraser.MaxRebuiltBytes) ? [quarter] : []);
+        }
+
+        Assert.Equal([0, 1, 4, 8], rebuilds);
+    }
+
+    [Fact]
+    public async Task Replica_cannot_prolong_a_restore_with_junk_or_repeated_records()
+    {
+        await using var mesh = await MemoryMesh.StartAsync(2);
+        var (author, replica, pages) = (mesh.Members[0], mesh.Members[1], 0);
+        await author.StoreAsync("The ferry leaves at noon.");
+        var note = Assert.Single(await author.GetOwnRecordsAsync(replica));
+        replica.Node.Handle(RpcMethods.MemoryOwn, (_, _) => ReplyAsync());
+
+        Assert.Equal(note.Id, Assert.Single(await author.GetOwnRecordsAsync(replica)).Id);
+        Assert.Equal(2, pages);
+
+        async IAsyncEnumerable<ReadOnlyMemory<byte>> ReplyAsync()
+        {
+            await Task.Yield();
+            var reply = new MemoryOwnReply { Id = ByteString.CopyFrom((byte)++pages) };
+            reply.Envelopes.AddRange(pages < 100 ? [ByteString.Empty, ByteString.CopyFrom(note.Envelope.Bytes.Span)] : []);
+            yield return reply.ToByteArray();
+        }
     }
 
     private static async Task JoinAsync(CirclePeer author, CirclePeer replica)

@@ -13,7 +13,7 @@ internal sealed class SqliteEraser : IDisposable
     /// <summary>The size of the largest file that is rebuilt. Writers wait during a rebuild, so only the log of a larger file is emptied.</summary>
     public const long MaxRebuiltBytes = 64 * 1024 * 1024;
 
-    // The pause as a multiple of the last pass's duration, so that other peers' deletions cannot keep the disk busy.
+    // The pause as a multiple of the last pass's duration, so that writers rarely wait.
     private const int PauseFactor = 30;
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(1);
@@ -22,6 +22,7 @@ internal sealed class SqliteEraser : IDisposable
     private readonly Timer _timer;
     private readonly Lock _gate = new();
     private readonly Lock _running = new();
+    private readonly RebuildBudget _budget = new(TimeProvider.System);
     private TimeSpan _delay = MinDelay;
     private bool _isScheduled;
     private bool _needsRebuild;
@@ -67,10 +68,11 @@ internal sealed class SqliteEraser : IDisposable
         lock (_running)
         {
             bool isDue,
-                needsRebuild;
+                needsRebuild,
+                isLast;
             lock (_gate)
             {
-                (isDue, needsRebuild, _isScheduled, _needsRebuild) = (_isScheduled, _needsRebuild, false, false);
+                (isDue, needsRebuild, isLast, _isScheduled, _needsRebuild) = (_isScheduled, _needsRebuild, _isDisposed, false, false);
             }
 
             if (!isDue || !File.Exists(_path))
@@ -79,7 +81,7 @@ internal sealed class SqliteEraser : IDisposable
             }
 
             var startedAt = Stopwatch.GetTimestamp();
-            var isDone = TryErase(ref needsRebuild);
+            var isDone = TryErase(ref needsRebuild, isLast);
             lock (_gate)
             {
                 var pause = isDone ? Stopwatch.GetElapsedTime(startedAt) * PauseFactor : _delay * 2;
@@ -93,22 +95,24 @@ internal sealed class SqliteEraser : IDisposable
         }
     }
 
-    private bool TryErase(ref bool needsRebuild)
+    private bool TryErase(ref bool needsRebuild, bool isLast)
     {
         try
         {
             using var file = SqliteFile.Open(_path, "PRAGMA secure_delete=ON; PRAGMA temp_store=MEMORY");
             using var size = file.Command("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
-            if (needsRebuild && (long)size.ExecuteScalar()! <= MaxRebuiltBytes)
+            var bytes = (long)size.ExecuteScalar()!;
+            needsRebuild &= bytes <= MaxRebuiltBytes;
+            if (needsRebuild && (isLast || _budget.TrySpend(bytes)))
             {
                 file.Execute("VACUUM");
+                needsRebuild = false;
             }
 
             // A long read, such as a backup, must not delay writers.
-            needsRebuild = false;
             file.Execute("PRAGMA busy_timeout=20");
             using var checkpoint = file.Command("PRAGMA wal_checkpoint(TRUNCATE)");
-            return checkpoint.ExecuteScalar() is 0L;
+            return checkpoint.ExecuteScalar() is 0L && !needsRebuild;
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {
