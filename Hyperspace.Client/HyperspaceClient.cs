@@ -49,6 +49,7 @@ public sealed record HyperspaceClientOptions
 public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDisposable
 {
     private const int MaxAttempts = 3;
+    private const string SessionNotFound = "SESSION_NOT_FOUND";
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
     private static readonly JsonSerializerOptions RequestJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
@@ -122,11 +123,21 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     public async Task<ToolResult> CallToolAsync(string tool, object? parameters = null, decimal? maxPrice = null, CancellationToken cancellationToken = default)
     {
         var id = tool.Contains('/', StringComparison.Ordinal) ? tool : await FindToolAsync(tool, cancellationToken).ConfigureAwait(false);
-
-        // The idempotency key makes concurrent first calls share one session.
-        _sessionId ??= (await CallAsync(new StateBegin(_options.Budget, IdempotencyKey: _sessionKey), cancellationToken).ConfigureAwait(false)).Id;
+        var session = _sessionId ?? await BeginSessionAsync(cancellationToken).ConfigureAwait(false);
         JsonElement? json = parameters is null ? null : JsonSerializer.SerializeToElement(parameters, ApiJson.Options);
-        var result = await CallAsync(new ToolInvoke(id, _sessionId, json, maxPrice), cancellationToken).ConfigureAwait(false);
+        var invoke = new ToolInvoke(id, session, json, maxPrice, IdempotencyKey: Guid.CreateVersion7().ToString("N"));
+        ToolResult result;
+        try
+        {
+            result = await CallAsync(invoke, cancellationToken).ConfigureAwait(false);
+        }
+        catch (HyperspaceException e) when (e.Code == SessionNotFound)
+        {
+            // The peer deletes idle sessions. Both requests keep their keys, so a false error neither renews the budget nor pays twice.
+            await BeginSessionAsync(cancellationToken).ConfigureAwait(false);
+            result = await CallAsync(invoke, cancellationToken).ConfigureAwait(false);
+        }
+
         return result.Ok ? result : throw new HyperspaceException($"{result.Error} {result.Content}".Trim(), "TOOL_FAILED");
     }
 
@@ -163,7 +174,14 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         {
             if (Interlocked.Exchange(ref _sessionId, null) is { } session)
             {
-                await CallAsync(new StateEnd(session)).ConfigureAwait(false);
+                try
+                {
+                    await CallAsync(new StateEnd(session)).ConfigureAwait(false);
+                }
+                catch (HyperspaceException e) when (e.Code == SessionNotFound)
+                {
+                    // The peer has already deleted the idle session.
+                }
             }
         }
     }
@@ -176,6 +194,10 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         request.GetConstructors().SelectMany(c => c.GetParameters()).FirstOrDefault(p => p.IsDefined(typeof(IdempotencyKeyAttribute)))?.Name is { } name
             ? JsonNamingPolicy.CamelCase.ConvertName(name)
             : null;
+
+    // The idempotency key determines the session's ID, so concurrent calls share one session.
+    private async Task<string> BeginSessionAsync(CancellationToken cancellationToken) =>
+        _sessionId = (await CallAsync(new StateBegin(_options.Budget, IdempotencyKey: _sessionKey), cancellationToken).ConfigureAwait(false)).Id;
 
     // Any stranger can register any name, so a name never selects a stranger's tool.
     private async Task<string> FindToolAsync(string name, CancellationToken cancellationToken) =>

@@ -77,6 +77,8 @@ public class RetentionTests
         await pair.InvokeAsync(active, -1, "once");
         var run = new AgentRun("run", 1, buyer.Process.Services.GetRequiredService<IHyperspaceApi>(), pair.Time);
         var runSession = await run.GetSessionIdAsync(default);
+        await using var client = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = buyer.DataDirectory });
+        await CallFirstInDefaultSessionAsync("early");
         await Eventually.TrueAsync(async () => (await GetBalancesAsync(seller)).Contains("income -0.00082", StringComparison.Ordinal));
         await Eventually.TrueAsync(() => CountRows(buyer, Journals.Default, "task-list") == 2);
         await pair.PassAsync(TimeSpan.FromHours(1));
@@ -93,6 +95,7 @@ public class RetentionTests
         Assert.Equal(active, (string?)Assert.Single((await buyer.CallAsync("state.list")).AsArray())!["id"]);
         Assert.True(await GetBytesAsync() < bytes - (database is null ? 800_000 : 50_000), "The space was not returned.");
         Assert.NotEqual(runSession, await run.GetSessionIdAsync(default));
+        await CallFirstInDefaultSessionAsync("late");
 
         // The session that is in use has lost its old payload, but not its idempotency key.
         await RestartAsync();
@@ -120,6 +123,12 @@ public class RetentionTests
         await AuditAsync(buyer);
         await AuditAsync(seller);
         Assert.Contains("Airships", (await buyer.CallAsync("memory.list")).ToJsonString(), StringComparison.Ordinal);
+
+        async Task CallFirstInDefaultSessionAsync(string name)
+        {
+            await using var offer = await client.OfferAsync(name, "Greets.", () => "Hello.", audience: "private");
+            Assert.Equal(0, (await client.CallToolAsync(offer.ToolId)).Step!.Index);
+        }
 
         async Task<JsonArray> GetTraceAsync(string sessionId) => (await buyer.CallAsync("state.get", new { sessionId }))["trace"]!.AsArray();
 

@@ -55,6 +55,18 @@ class Calls(WithAsyncClient):
         self.assertEqual({"toolId": "p/t", "sessionId": "ses_1", "params": {"tool_id": None}}, {k: v for k, v in first.items() if k not in ("idempotencyKey", "folder")})
         self.assertGreater(len(first["idempotencyKey"]), 16)
 
+    def test_deleted_default_session_is_begun_again_with_the_same_keys(self) -> None:
+        deleted = error(-32001, "Deleted.", code="SESSION_NOT_FOUND")
+        self.peer.responses.update({"state.begin": SESSION, "state.get": SESSION, "state.end": deleted})
+        self.peer.responses["tool.invoke"] = in_sequence(deleted, result({"ok": True}), deleted)
+        self.assertTrue(self.wait_for(self.client.tool.call("p/t")).ok)
+        for method in ("state.begin", "tool.invoke"):
+            first, second = self.peer.params(method)
+            self.assertEqual(first, second)
+        self.assertEqual("SESSION_NOT_FOUND", self.fails(lambda: self.client.tool.call("p/t", session_id="mine")).code)
+        self.assertEqual(2, len(self.peer.params("state.begin")))
+        self.wait_for(self.client.close())
+
     def test_proxy_variables_are_ignored(self) -> None:
         self.peer.responses["tool.invoke"] = {"ok": True}
         with socket.create_server(("127.0.0.1", 0)) as proxy:

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import {
   type Api,
   type BudgetTerms,
@@ -136,6 +137,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly #serving = new Map<AbortController, Promise<void>>()
   readonly #offers = new Set<OfferedTool>()
   #defaultSession: Promise<Session> | undefined
+  #sessionKey = randomUUID()
 
   /** Creates a client. The connection is opened on the first call. */
   constructor(options: HyperspaceOptions = {}) {
@@ -192,8 +194,9 @@ export class Hyperspace implements AsyncDisposable {
     await Promise.allSettled(this.#serving.values())
     const session = this.#defaultSession
     this.#defaultSession = undefined
+    this.#sessionKey = randomUUID()
     try {
-      await Promise.all([...[...this.#offers].map(offered => offered.close()), session?.then(({ id }) => this.call('state.end', { sessionId: id }))])
+      await Promise.all([...[...this.#offers].map(offered => offered.close()), session?.then(({ id }) => this.#endDefaultSession(id))])
     } finally {
       await this.#connection.close()
     }
@@ -245,7 +248,13 @@ export class Hyperspace implements AsyncDisposable {
     if (!given) throw new HyperspaceError('INVALID_PARAMS', 'The tool is undefined. Check that the search returned a result.', { method: 'tool.invoke' })
     const toolId = given.includes('/') ? given : await this.#findTool(given, options)
     const sessionId = more.sessionId ?? (await (this.#defaultSession ??= this.#beginDefaultSession())).id
-    const result = await this.call('tool.invoke', { ...more, toolId, params, sessionId }, options)
+    const invoke = { ...more, toolId, params, sessionId, idempotencyKey: more.idempotencyKey ?? randomUUID() }
+    const result = await this.call('tool.invoke', invoke, options).catch(async (error: unknown) => {
+      if (more.sessionId || !isSessionNotFound(error)) throw error
+      // The peer deletes idle sessions. Both requests keep their keys, so a false error neither renews the budget nor pays twice.
+      await (this.#defaultSession = this.#beginDefaultSession())
+      return this.call('tool.invoke', invoke, options)
+    })
     if (!result.ok) throw new HyperspaceError('TOOL_FAILED', `${result.error} ${result.content}`.trim(), { method: 'tool.invoke', data: { ...result } })
     return result
   }
@@ -259,10 +268,18 @@ export class Hyperspace implements AsyncDisposable {
 
   async #beginDefaultSession(): Promise<Session> {
     try {
-      return await this.call('state.begin', { budget: this.#options.budget ?? 1 })
+      return await this.call('state.begin', { budget: this.#options.budget ?? 1, idempotencyKey: this.#sessionKey })
     } catch (error) {
       this.#defaultSession = undefined
       throw error
+    }
+  }
+
+  async #endDefaultSession(sessionId: string): Promise<void> {
+    try {
+      await this.call('state.end', { sessionId })
+    } catch (error) {
+      if (!isSessionNotFound(error)) throw error
     }
   }
 
@@ -302,4 +319,8 @@ export class Hyperspace implements AsyncDisposable {
       this.#serving.delete(stop)
     }
   }
+}
+
+function isSessionNotFound(error: unknown): boolean {
+  return error instanceof HyperspaceError && error.code === 'SESSION_NOT_FOUND'
 }

@@ -67,6 +67,22 @@ test('a paid call is retried with the same idempotency key after a lost response
   await peer.close()
 })
 
+test('a deleted default session is begun again with the same keys', async () => {
+  const error = { code: -32001, message: 'Deleted.', data: { code: 'SESSION_NOT_FOUND' } }
+  const peer = await startFakePeer((response, { id, method }, count) =>
+    method === 'state.begin' || count === 4
+      ? reply(response, id, { id: 's', ok: true, trace: [] })
+      : response.end(JSON.stringify({ jsonrpc: '2.0', id, error })),
+  )
+  const hyperspace = new Hyperspace({ url: peer.url, token: 't' })
+  assert.ok((await hyperspace.tool.call('a/b')).ok)
+  assert.deepEqual([peer.calls[2].params, peer.calls[3].params], [peer.calls[0].params, peer.calls[1].params])
+  await assert.rejects(hyperspace.tool.call('a/b', {}, { sessionId: 'mine' }), { code: 'SESSION_NOT_FOUND' })
+  await hyperspace.close()
+  assert.deepEqual(peer.calls.slice(4).map(call => call.method), ['tool.invoke', 'state.end'])
+  await peer.close()
+})
+
 test('proxy variables are ignored', async () => {
   const answer = (response, { id }) => reply(response, id, {})
   const [peer, proxy] = [await startFakePeer(answer), await startFakePeer(answer)]

@@ -68,13 +68,14 @@ class ToolMixin(Namespace):
         given = tool if isinstance(tool, str) else tool.id
         invoke = {
             "toolId": given if "/" in given else await self._find(given),
-            "sessionId": session_id or await self._caller.default_session(),
+            "sessionId": session_id,
             "params": params,
             "maxPrice": max_price,
             "idempotencyKey": idempotency_key,
             "timeoutMs": timeout_ms,
         }
-        result: api.ToolResult = await self._caller.call("tool.invoke", invoke, api.ToolResult)
+        send = self._caller.call if session_id else self._caller.call_in_default_session
+        result: api.ToolResult = await send("tool.invoke", invoke, api.ToolResult)
         if not result.ok:
             raise HAPError("TOOL_FAILED", f"{result.error} {result.content}".strip(), data=result)
         return result

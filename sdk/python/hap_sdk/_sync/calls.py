@@ -61,10 +61,22 @@ class Caller:
             self.refresh(session)
         return self._bind(read(result, kind), version)
 
-    def default_session(self) -> str:
-        """Return the ID of the client's default session, and begin the session if needed."""
-        # The idempotency key makes concurrent first calls share one session.
-        session: str = self._default_session or (self.call("state.begin", {"budget": self._budget, "idempotencyKey": self._session_key})).id
+    def call_in_default_session(self, method: str, params: Mapping[str, Any], kind: Type[Record]) -> Any:
+        """Call a method in the client's default session, and begin the session if needed."""
+        session = self._default_session or self._begin_default_session()
+        sent = {**params, "sessionId": session, "idempotencyKey": params.get("idempotencyKey") or rpc.new_id()}
+        try:
+            return self.call(method, sent, kind)
+        except HAPError as error:
+            if error.code != "SESSION_NOT_FOUND":
+                raise
+        # The peer deletes idle sessions. Both requests keep their keys, so a false error neither renews the budget nor pays twice.
+        self._begin_default_session()
+        return self.call(method, sent, kind)
+
+    def _begin_default_session(self) -> str:
+        # The idempotency key determines the session's ID, so concurrent calls share one session.
+        session: str = (self.call("state.begin", {"budget": self._budget, "idempotencyKey": self._session_key})).id
         self._default_session = session
         return session
 
@@ -74,7 +86,11 @@ class Caller:
             close()
         session, self._default_session, self._session_key = self._default_session, None, rpc.new_id()
         if session is not None:
-            self.call("state.end", {"sessionId": session})
+            try:
+                self.call("state.end", {"sessionId": session})
+            except HAPError as error:
+                if error.code != "SESSION_NOT_FOUND":
+                    raise
 
     def session(self, params: Mapping[str, Any]) -> Optional[LiveSession]:
         """Return the session that a call belongs to, if the application still references it."""
