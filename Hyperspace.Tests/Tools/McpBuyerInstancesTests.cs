@@ -41,6 +41,37 @@ public sealed class McpBuyerInstancesTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Stranger_replaces_the_least_recently_used_idle_instance()
+    {
+        var buyers = Enumerable.Range(0, ToolLimits.MaxStrangerMcpInstances).Select(i => new McpBuyer($"{i}", IsTrusted: false)).ToList();
+        using var busy = _pool.Buyers.Acquire(Spec.Key, buyers[0]).Lease!;
+        List<McpServer> before = [busy.Server, .. buyers[1..].Select(buyer => Use(buyer))];
+        _time.Advance(TimeSpan.FromSeconds(1));
+        buyers[1..^1].ForEach(buyer => Use(buyer));
+        _time.Advance(ToolLimits.StrangerMcpEvictionDelay);
+
+        Use(Ann);
+        Assert.Equal(before[..^1], buyers[..^1].Select(buyer => Use(buyer)));
+        Assert.Equal(ErrorCodes.RateLimited, _pool.Buyers.CheckCapacity(Spec.Key, buyers[^1])?.Code);
+    }
+
+    [Fact]
+    public void Few_active_strangers_cannot_keep_all_instances()
+    {
+        var specs = Enumerable.Range(0, ToolLimits.MaxMcpInstancesPerStranger).Select(i => Spec with { Name = $"{i}" }).ToList();
+        specs.ForEach(_pool.Add);
+        var leases = Enumerable
+            .Range(0, ToolLimits.MaxStrangerMcpInstances)
+            .Select(i => _pool.Buyers.Acquire(specs[i % specs.Count].Key, new McpBuyer($"{i / specs.Count}", IsTrusted: false)).Lease!)
+            .ToList();
+        Assert.NotNull(_pool.Buyers.CheckCapacity(Spec.Key, Ann));
+
+        leases[0].Dispose();
+        Use(Ann);
+        Assert.NotNull(_pool.Buyers.CheckCapacity(specs[0].Key, new McpBuyer("0", IsTrusted: false)));
+    }
+
+    [Fact]
     public void Instance_stops_only_after_the_idle_timeout_since_its_last_call()
     {
         var lease = _pool.Buyers.Acquire(Spec.Key, Ann).Lease!;

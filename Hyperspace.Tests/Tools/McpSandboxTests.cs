@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts.Tools;
@@ -128,6 +129,36 @@ public sealed class McpSandboxTests : IDisposable
         const string Count = "echo x >> ~/starts; wc -l < ~/starts";
         Assert.Equal(("1", "2"), (await RunAsync(Count, SandboxSettings.Default), await RunAsync(Count, SandboxSettings.Default)));
         Assert.False(File.Exists($"{_home}/starts"));
+    }
+
+    [SkippableTheory]
+    [InlineData(false, "xy")]
+    [InlineData(true, "xyy")]
+    public async Task Buyer_changes_only_its_own_copy_of_the_package_caches(bool isTrusted, string afterRestart)
+    {
+        const string Append = "printf $MARK | tee -a ~/.npm/_cacache/p ~/.cache/uv/p /.caches/uv/p > /dev/null; cat ~/.npm/_cacache/p; echo; cat ~/.cache/uv/p";
+        var owner = Shell(Append, SandboxSettings.Default) with { Env = new Dictionary<string, string> { ["MARK"] = "x" } };
+        var ann = owner with
+        {
+            Env = new Dictionary<string, string> { ["MARK"] = "y" },
+            Buyer = new McpBuyer("ann", isTrusted),
+        };
+        var bob = ann with { Buyer = new McpBuyer("bob", isTrusted) };
+        foreach (var (spec, expected) in new[] { (owner, "x"), (ann, "xy"), (bob, "xy"), (ann, afterRestart), (owner, "xx") })
+        {
+            Assert.Equal($"{expected}\n{expected}", await RunAsync(spec));
+        }
+    }
+
+    [SkippableFact]
+    public async Task Folders_in_memory_have_a_size_limit_for_a_stranger()
+    {
+        Skip.IfNot(Bubblewrap.CanLimitSize, "This bubblewrap has no size limits.");
+        var spec = Shell("for f in ~ /tmp /dev/shm; do echo $(($(stat -f -c '%b*%S' $f))); done; touch /dev/file && echo writable", SandboxSettings.Default);
+        Assert.Equal(
+            $"{ToolLimits.MaxStrangerHomeBytes}\n{ToolLimits.MaxStrangerTempBytes}\n{ToolLimits.MaxStrangerTempBytes}",
+            await RunAsync(spec with { Buyer = new McpBuyer("ann", IsTrusted: false) })
+        );
     }
 
     [SkippableFact]

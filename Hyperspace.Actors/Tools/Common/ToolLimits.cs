@@ -83,6 +83,15 @@ internal static class ToolLimits
     /// <summary>The idle timeout of a buyer's MCP server instance.</summary>
     public static readonly TimeSpan McpInstanceIdleTimeout = TimeSpan.FromMinutes(10);
 
+    /// <summary>The idle time after which a stranger's MCP server instance can be stopped to make room for another stranger.</summary>
+    public static readonly TimeSpan StrangerMcpEvictionDelay = TimeSpan.FromMinutes(1);
+
+    /// <summary>The maximum size of a stranger's in-memory home directory in the sandbox, in bytes.</summary>
+    public const int MaxStrangerHomeBytes = 512 * 1024 * 1024;
+
+    /// <summary>The maximum size of each other in-memory folder in a stranger's sandbox, such as /tmp, in bytes.</summary>
+    public const int MaxStrangerTempBytes = 128 * 1024 * 1024;
+
     /// <summary>The maximum number of stored OAuth logins for remote MCP servers.</summary>
     public const int MaxMcpLogins = 256;
 

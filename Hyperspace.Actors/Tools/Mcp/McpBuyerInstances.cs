@@ -5,8 +5,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// The buyers' instances of stateful MCP servers: one process or HTTP session per server and buyer. An instance stops when it is idle, and never to make room,
-/// because a buyer could then erase another buyer's state. This type is thread-safe.
+/// The buyers' instances of stateful MCP servers: one process or HTTP session per server and buyer. An instance stops when it is idle. Identities cost
+/// nothing, so a stranger's unused instance also stops to make room for another stranger. This type is thread-safe.
 /// </summary>
 internal sealed class McpBuyerInstances : IAsyncDisposable
 {
@@ -14,10 +14,10 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Server, string Buyer), Instance> _instances = [];
+    private readonly Dictionary<(string Server, string Buyer), Task> _stopping = [];
     private readonly TimeProvider _time;
     private readonly Func<string, McpBuyer, Task, McpServer?> _create;
     private readonly ITimer _timer;
-    private Task _stopping = Task.CompletedTask;
 
     /// <param name="time">The time provider.</param>
     /// <param name="create">Creates a server's instance that starts after the given task. Returns null if the server is no longer registered.</param>
@@ -42,7 +42,7 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
             var reason =
                 !buyer.IsTrusted && others.Count(other => other == buyer) >= ToolLimits.MaxMcpInstancesPerStranger
                     ? $"You already use {ToolLimits.MaxMcpInstancesPerStranger} of this peer's MCP servers, which is the maximum."
-                : others.Count >= limit ? $"This peer runs a separate MCP server for each buyer, and all {limit} are in use."
+                : others.Count >= limit && FindEvictable(buyer) is null ? $"This peer runs a separate MCP server for each buyer, and all {limit} are in use."
                 : null;
             return reason is null
                 ? null
@@ -66,9 +66,14 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
                 }
 
                 // A stopping instance may still use the buyer's home directory.
-                if (_create(server, buyer, _stopping.IsCompleted ? Task.CompletedTask : _stopping) is not { } created)
+                if (_create(server, buyer, _stopping.GetValueOrDefault((server, buyer.Id), Task.CompletedTask)) is not { } created)
                 {
                     return (null, McpServerPool.NotRegistered);
+                }
+
+                if (FindEvictable(buyer) is { } evicted)
+                {
+                    Stop(other => other == evicted);
                 }
 
                 _instances[(server, buyer.Id)] = instance = new Instance(created, buyer);
@@ -80,12 +85,12 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
     }
 
     /// <summary>Stops all buyers' instances of a server.</summary>
-    public Task StopAsync(string server) => StopAsync((key, _) => key == server);
+    public Task StopAsync(string server) => StopAsync(key => key == server);
 
     public async ValueTask DisposeAsync()
     {
         await _timer.DisposeAsync().ConfigureAwait(false);
-        await StopAsync((_, _) => true).ConfigureAwait(false);
+        await StopAsync(_ => true).ConfigureAwait(false);
     }
 
     private void Release(Instance instance)
@@ -97,21 +102,42 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
         }
     }
 
-    private void StopIdle() =>
-        _ = StopAsync((_, instance) => instance.Calls == 0 && _time.GetElapsedTime(instance.LastUsed) >= ToolLimits.McpInstanceIdleTimeout);
+    // Returns null while there is room. The least recently used instance gives way if it has been idle for a while, or if its buyer has more than its share.
+    private Instance? FindEvictable(McpBuyer buyer)
+    {
+        var strangers = _instances.Values.Where(instance => !instance.Buyer.IsTrusted).ToList();
+        var held = strangers.ToLookup(instance => instance.Buyer);
+        return buyer.IsTrusted || strangers.Count < ToolLimits.MaxStrangerMcpInstances
+            ? null
+            : strangers
+                .Where(other => IsIdle(other, held[other.Buyer].Count() > held[buyer].Count() + 1 ? TimeSpan.Zero : ToolLimits.StrangerMcpEvictionDelay))
+                .MinBy(other => other.LastUsed);
+    }
 
-    private Task StopAsync(Func<string, Instance, bool> matches)
+    private bool IsIdle(Instance instance, TimeSpan duration) => instance.Calls == 0 && _time.GetElapsedTime(instance.LastUsed) >= duration;
+
+    private void StopIdle() => Stop(instance => IsIdle(instance, ToolLimits.McpInstanceIdleTimeout));
+
+    private Task StopAsync(Func<string, bool> isServer)
     {
         lock (_gate)
         {
-            List<Task> stops = _stopping.IsCompleted ? [] : [_stopping];
-            foreach (var (key, instance) in _instances.Where(entry => matches(entry.Key.Server, entry.Value)).ToList())
+            Stop(instance => isServer(instance.Server.Spec.Key));
+            return Task.WhenAll(_stopping.Where(entry => isServer(entry.Key.Server)).Select(entry => entry.Value));
+        }
+    }
+
+    // Each stop is tracked separately, so that a server that hangs while it stops delays no other buyer.
+    private void Stop(Func<Instance, bool> matches)
+    {
+        lock (_gate)
+        {
+            _stopping.Where(entry => entry.Value.IsCompleted).ToList().ForEach(entry => _stopping.Remove(entry.Key));
+            foreach (var (key, instance) in _instances.Where(entry => matches(entry.Value)).ToList())
             {
                 _instances.Remove(key);
-                stops.Add(Task.Run(() => instance.Server.DisposeAsync().AsTask()));
+                _stopping[key] = Task.Run(() => instance.Server.DisposeAsync().AsTask());
             }
-
-            return _stopping = Task.WhenAll(stops);
         }
     }
 

@@ -12,11 +12,15 @@ internal static class Bubblewrap
     // The network stays shared, because most servers call web APIs. A new session prevents the injection of input into the user's terminal.
     private static readonly string[] IsolationArguments = ["--unshare-all", "--share-net", "--cap-drop", "ALL", "--new-session", "--die-with-parent"];
     private static readonly Lazy<string?> Executable = new(() => ProgramFiles.FindExecutable("bwrap"));
-    private static readonly Lazy<string?> ProbeResult = new(Probe);
+    private static readonly Lazy<string?> ProbeResult = new(() => Probe([]));
+    private static readonly Lazy<string?> SizeProbeResult = new(() => Probe(["--size", "4096", "--tmpfs", "/dev/shm"]));
     private static readonly Lazy<BlockingCollection<Action>> Launches = new(StartLauncherThread);
 
     /// <summary>The reason why no sandbox is available on this machine, or null if bubblewrap works. The first read starts a test process.</summary>
     public static string? UnavailableReason => ProbeResult.Value;
+
+    /// <summary>Whether in-memory folders can have a size limit. Versions before 0.7 and setuid installations reject the option.</summary>
+    public static bool CanLimitSize => SizeProbeResult.Value is null;
 
     /// <summary>Changes the start settings of a program, so that it runs in a sandbox with the given mounts.</summary>
     public static void Wrap(ProcessStartInfo start, IEnumerable<string> mounts)
@@ -52,7 +56,7 @@ internal static class Bubblewrap
         }
     }
 
-    private static string? Probe()
+    private static string? Probe(string[] mounts)
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -65,7 +69,7 @@ internal static class Bubblewrap
         }
 
         var start = new ProcessStartInfo("/bin/sh", ["-c", ":"]) { RedirectStandardInput = true, RedirectStandardError = true };
-        Wrap(start, ["--ro-bind", "/", "/", "--proc", "/proc", "--dev", "/dev"]);
+        Wrap(start, ["--ro-bind", "/", "/", "--proc", "/proc", "--dev", "/dev", .. mounts]);
         try
         {
             using var process = Start(start);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Common;
@@ -20,6 +21,17 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
 
     private const string Temp = "/tmp";
     private const string FallbackHome = "/home/sandbox";
+    private const string OwnersCaches = "/.caches";
+
+    // Takes pairs of a source and a target, then "--" and the server's command. The copy runs in the sandbox, where links are harmless and size limits apply.
+    private const string CopyCachesScript = """
+        while [ "$1" != -- ]; do
+          [ -e "$2" ] || { command -p mkdir -p "$2.new" && command -p cp -a "$1/." "$2.new" && command -p mv "$2.new" "$2"; }
+          shift 2
+        done
+        shift
+        exec "$@"
+        """;
 
     // resolv.conf is often a link into /run.
     private static readonly string[] SystemPaths =
@@ -41,7 +53,7 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     // A peer that runs as root owns these secrets. /etc/default holds the settings of the peer's service.
     private static readonly string[] SystemSecrets = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/ssh", "/etc/ssl/private", "/etc/default"];
 
-    // The instances of a server share these download caches, so that a new buyer does not wait for another download.
+    // Only the owner's instance writes these download caches, because they hold code. A buyer starts with a copy, which saves another download.
     private static readonly string[] PackageCaches = [".npm/_cacache", ".cache/uv"];
 
     // Sorted from the weakest access to the strongest.
@@ -93,14 +105,7 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         };
         var (home, current) = (Resolve(Home), start.WorkingDirectory.Length > 0 ? Resolve(start.WorkingDirectory) : Environment.CurrentDirectory);
         var mounts = GetMounts(start, settings, privateHome);
-        foreach (var cache in PackageCaches.Select(name => Path.Combine(home, name)))
-        {
-            if (mounts.FindLast(mount => FilePaths.IsInside(mount.Path, cache) || FilePaths.IsInside(cache, mount.Path))?.Access == Access.Private)
-            {
-                mounts.Add(new Mount(cache, CreateFolder($"{key}.{Path.GetFileName(cache)}"), Access.Write));
-            }
-        }
-
+        AddPackageCaches(start, mounts, key, isOwner: buyer is null);
         if (privateHome is not null)
         {
             mounts.Select(mount => mount.Path).Append(current).ToList().ForEach(path => RemoveLinks(privateHome, home, path));
@@ -108,21 +113,25 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
 
         start.Environment["HOME"] = Home;
         start.Environment.Remove("TMPDIR");
-        Bubblewrap.Wrap(
-            start,
-            [.. mounts.SelectMany(ToArguments), "--dir", current, "--chdir", current, "--proc", "/proc", "--dev", "/dev", "--remount-ro", "/"]
-        );
+        var isLimited = privateHome is null && Bubblewrap.CanLimitSize;
+        string[] devices = isLimited ? ["--dev", "/dev", "--remount-ro", "/dev", .. InMemory("/dev/shm", ToolLimits.MaxStrangerTempBytes)] : ["--dev", "/dev"];
+        var folders = mounts.SelectMany(mount => ToArguments(mount, isLimited));
+        Bubblewrap.Wrap(start, [.. folders, "--dir", current, "--chdir", current, "--proc", "/proc", .. devices, "--remount-ro", "/"]);
     }
 
     private static string Resolve(string path) => Path.TrimEndingDirectorySeparator(FilePaths.ResolveLinks(Path.GetFullPath(path)));
 
-    private static string[] ToArguments(Mount mount) =>
+    private static string[] InMemory(string path, int? maxBytes) =>
+        maxBytes is { } size ? ["--size", size.ToString(CultureInfo.InvariantCulture), "--tmpfs", path] : ["--tmpfs", path];
+
+    private static string[] ToArguments(Mount mount, bool isLimited) =>
         mount.Access switch
         {
-            Access.Hidden => File.Exists(mount.Path) ? ["--ro-bind", "/dev/null", mount.Path] : ["--tmpfs", mount.Path],
+            Access.Hidden when File.Exists(mount.Path) => ["--ro-bind", "/dev/null", mount.Path],
+            Access.Hidden => InMemory(mount.Path, isLimited ? ToolLimits.MaxStrangerTempBytes : null),
             Access.Link => ["--symlink", mount.Source, mount.Path],
             Access.Read => ["--ro-bind", mount.Source, mount.Path],
-            Access.Private when mount.Source.Length == 0 => ["--tmpfs", mount.Path],
+            Access.Private when mount.Source.Length == 0 => InMemory(mount.Path, isLimited ? ToolLimits.MaxStrangerHomeBytes : null),
             _ => ["--bind", mount.Source, mount.Path],
         };
 
@@ -137,6 +146,37 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             {
                 File.Delete(path);
             }
+        }
+    }
+
+    private void AddPackageCaches(ProcessStartInfo start, List<Mount> mounts, string key, bool isOwner)
+    {
+        List<string> copies = [];
+        foreach (var cache in PackageCaches.Select(name => Path.Combine(Resolve(Home), name)))
+        {
+            if (mounts.FindLast(mount => FilePaths.IsInside(mount.Path, cache) || FilePaths.IsInside(cache, mount.Path))?.Access != Access.Private)
+            {
+                continue;
+            }
+
+            var (source, original) = (CreateFolder($"{key}.{Path.GetFileName(cache)}"), Path.Combine(OwnersCaches, Path.GetFileName(cache)));
+            if (isOwner)
+            {
+                mounts.Add(new Mount(cache, source, Access.Write));
+            }
+            else if (Directory.EnumerateFileSystemEntries(source).Any())
+            {
+                mounts.Add(new Mount(original, source, Access.Read));
+                copies.AddRange([original, cache]);
+            }
+        }
+
+        if (copies.Count > 0)
+        {
+            string[] arguments = ["-c", CopyCachesScript, "sh", .. copies, "--", start.FileName, .. start.ArgumentList];
+            start.FileName = "/bin/sh";
+            start.ArgumentList.Clear();
+            Array.ForEach(arguments, start.ArgumentList.Add);
         }
     }
 
