@@ -61,6 +61,19 @@ public sealed class A2aRunnerTests : IDisposable
         Assert.Equal("TOOL_FAILED: The agent requires valid credentials. The server returned 401 Unauthorized: '[secret]' is no good", refused.Error);
     }
 
+    [Theory]
+    [InlineData("gzip")]
+    [InlineData("br")]
+    public async Task Damaged_compressed_response_fails_the_call(string encoding)
+    {
+        await using var site = await LoopbackSite.StartAsync(app => app.Map("/{**path}", (HttpResponse response) =>
+            {
+                response.Headers.ContentEncoding = encoding;
+                return Results.Bytes(Enumerable.Repeat((byte)0xFF, 64).ToArray(), "application/json");
+            }));
+        Assert.StartsWith("TOOL_FAILED: The agent is unreachable", (await CallAsync(site, """{"message":"go"}""")).Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Header_that_is_not_a_credential_is_not_masked()
     {

@@ -212,7 +212,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
 
     /// <summary>Returns whether a request failed because of a network error or its own timeout, rather than cancellation by the caller.</summary>
     private static bool IsTransportFailure(Exception e, CancellationToken cancellationToken) =>
-        e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested);
+        FailureReasons.IsHttpFailure(e) || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
     private static async Task CancelAsync(A2aClient client, string task)
     {
@@ -221,7 +221,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         {
             await client.CancelTaskAsync(task, limit.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+        catch (Exception e) when (FailureReasons.IsHttpFailure(e) || e is OperationCanceledException)
         {
             // Best effort: the call has already ended, and the agent is unreachable.
         }

@@ -125,7 +125,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
 
                 reasons.Add($"{at} {reason}");
             }
-            catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+            catch (Exception e) when (FailureReasons.IsHttpFailure(e) || e is OperationCanceledException)
             {
                 reasons.Add($"{at} {(e is OperationCanceledException ? "timed out" : $"could not be read ({e.Message})")}");
                 break;

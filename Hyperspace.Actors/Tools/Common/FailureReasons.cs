@@ -6,6 +6,10 @@ namespace Hyperspace.Actors.Tools.Common;
 /// <summary>Describes exceptions in errors that a buyer can receive.</summary>
 internal static class FailureReasons
 {
+    /// <summary>Returns whether an HTTP exchange failed. A damaged gzip or Brotli body does not raise an I/O exception.</summary>
+    public static bool IsHttpFailure(Exception failure) =>
+        failure is HttpRequestException or IOException or InvalidDataException or InvalidOperationException { Source: "System.IO.Compression.Brotli" };
+
     /// <summary>Returns the kind of a failure. The exception's own message is omitted, because it can contain the seller's paths, hosts and output.</summary>
     public static string Describe(Exception failure) =>
         failure switch

@@ -103,7 +103,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
                     run.Blocks
                 );
         }
-        catch (Exception e) when (e is HttpRequestException or IOException)
+        catch (Exception e) when (FailureReasons.IsHttpFailure(e))
         {
             return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}");
         }
