@@ -108,7 +108,9 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
             ["args"] = ToArray(line.Skip(1)),
             ["cwd"] = cwd,
             ["allowWrite"] = ToArray(paths.Where(Path.Exists).Distinct()),
-            ["allowRead"] = ToArray(env.Select(variable => $"{variable.Value}").Where(value => Path.IsPathFullyQualified(value) && File.Exists(value))),
+            ["allowRead"] = ToArray(
+                env.Select(variable => $"{variable.Value}").Where(value => Path.IsPathFullyQualified(value) && File.Exists(value)).Distinct()
+            ),
             ["env"] = env,
         };
     }
