@@ -2,8 +2,10 @@ using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Host;
 
@@ -18,6 +20,9 @@ public sealed class PeerProcessFixture : IAsyncLifetime
 
     /// <summary>Changes the peer's default options before it starts.</summary>
     public Func<PeerOptions, PeerOptions>? Configure { get; init; }
+
+    /// <summary>Adds services before the peer starts.</summary>
+    public Action<IServiceCollection>? ConfigureServices { get; init; }
 
     public HttpClient Http { get; } = new();
 
@@ -38,7 +43,13 @@ public sealed class PeerProcessFixture : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var options = new PeerOptions { DataDirectory = _directory.FullName, MaxCreditMicro = MaxCreditMicro };
-        _peer = await PeerProcess.StartAsync(Configure?.Invoke(options) ?? options, apiPort: 0, CancellationToken.None);
+        _peer = await PeerProcess.StartAsync(
+            Configure?.Invoke(options) ?? options,
+            apiPort: 0,
+            LogSettings.FromEnvironment(),
+            CancellationToken.None,
+            configureServices: ConfigureServices
+        );
         Token = await File.ReadAllTextAsync(_peer.TokenFile);
         Http.BaseAddress = _peer.Api;
         Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Token);

@@ -1,18 +1,31 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Tests.Host;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>A stateful MCP server with OAuth, a seller and a buyer. The buyer trusts the seller, but is a stranger to it.</summary>
 public sealed class McpAccountFixture : IAsyncLifetime
 {
+    private readonly ConcurrentQueue<string> _sellerLog = new();
     private McpServersFixture.HttpServer? _server;
+
+    public McpAccountFixture() =>
+        Seller = new()
+        {
+            ConfigureServices = services => services.AddLogging(log => log.AddProvider(new LogCapture(_sellerLog)).AddFilter<LogCapture>(null, LogLevel.Debug)),
+        };
+
+    /// <summary>Everything that the seller has logged, including debug messages.</summary>
+    public string SellerLog => string.Join('\n', _sellerLog);
 
     public McpServersFixture Partner { get; } = new();
 
-    public PeerProcessFixture Seller { get; } = new();
+    public PeerProcessFixture Seller { get; }
 
     public PeerProcessFixture Buyer { get; } = new();
 
@@ -63,6 +76,21 @@ public sealed class McpAccountFixture : IAsyncLifetime
     {
         await Task.WhenAll(Seller.DisposeAsync(), Buyer.DisposeAsync());
         await (_server?.DisposeAsync() ?? default);
+    }
+
+    private sealed class LogCapture(ConcurrentQueue<string> lines) : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            lines.Enqueue($"{formatter(state, exception)} {exception}");
+
+        public void Dispose() { }
     }
 }
 

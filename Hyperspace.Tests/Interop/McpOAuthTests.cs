@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api;
@@ -62,6 +63,55 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
 
         await CallAsync(fixture.Seller, "tool.unregister", new { name = "mail.token" });
         await Eventually.TrueAsync(() => File.ReadAllText(SellerFile) == "{}");
+    }
+
+    [SkippableFact]
+    public async Task Log_contains_no_token_even_if_the_server_repeats_it_in_an_error()
+    {
+        await LogInAsync();
+        var first = ReadTokens();
+        await CallAsync(
+            fixture.Seller,
+            "bridge.registerMCPServer",
+            new
+            {
+                url = Url,
+                name = "echo",
+                tools = new[] { "count" },
+            }
+        );
+        await ExpireAsync("echo");
+        Assert.StartsWith("BRIDGE_FAILED", await fixture.InvokeAsync(fixture.Buyer, "echo.count"), StringComparison.Ordinal);
+        string[] tokens = [.. first, .. ReadTokens()];
+        await CallAsync(fixture.Seller, "tool.unregister", new { name = "echo.count" });
+        await Eventually.TrueAsync(() => File.ReadAllText(SellerFile) == "{}");
+
+        await Eventually.TrueAsync(() => fixture.SellerLog.Contains("Cannot serve", StringComparison.Ordinal));
+        Assert.All(tokens, token => Assert.DoesNotContain(token, fixture.SellerLog, StringComparison.Ordinal));
+
+        string[] ReadTokens()
+        {
+            var stored = new McpLoginStore(fixture.Seller.DataDirectory, Assert.Fail).Find(new Uri(Url))!.Tokens;
+            return [stored.AccessToken, stored.RefreshToken!];
+        }
+    }
+
+    [Theory]
+    [InlineData("https://mcp.example/mcp", "https://auth.example/token", true)]
+    [InlineData("https://mcp.example/mcp", "http://mcp.example/token", false)]
+    [InlineData("https://mcp.example/mcp", "http://169.254.169.254/latest", false)]
+    [InlineData("https://mcp.example/mcp", "https://localhost:8443/", false)]
+    [InlineData("http://10.0.0.5/sse", "http://10.0.0.5/messages", true)]
+    [InlineData("http://127.0.0.1:1/mcp", "http://localhost:2/token", true)]
+    public void Server_can_refer_to_another_origin_only_over_HTTPS(string server, string target, bool isAllowed) =>
+        Assert.Equal(isAllowed, McpDestinationHandler.IsAllowed(new Uri(server), new Uri(target)));
+
+    [Fact]
+    public async Task Request_from_a_remote_server_to_this_machine_is_not_sent()
+    {
+        using var http = new HttpClient(McpServerHandshake.CreateHttpHandler(new Uri("https://mcp.example/mcp")));
+        var error = await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync(fixture.Seller.Api));
+        Assert.StartsWith("The server referred to", error.Message, StringComparison.Ordinal);
     }
 
     [SkippableTheory]

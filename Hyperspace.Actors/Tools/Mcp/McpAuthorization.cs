@@ -40,7 +40,7 @@ public static class McpAuthorization
                     OAuth = options,
                     ConnectionTimeout = McpServerSpec.StartupTimeout,
                 };
-                var http = new HttpClient(McpServerHandshake.CreateHttpHandler()) { Timeout = Timeout.InfiniteTimeSpan };
+                var http = new HttpClient(McpServerHandshake.CreateHttpHandler(server)) { Timeout = Timeout.InfiniteTimeSpan };
                 var transport = new InitializeFirstTransport(new HttpClientTransport(settings, http, ownsHttpClient: true));
                 var connection = await McpConnection.OpenAsync(transport, null, TimeProvider.System, _ => { }, finished.Token).ConfigureAwait(false);
                 await connection.DisposeAsync().ConfigureAwait(false);

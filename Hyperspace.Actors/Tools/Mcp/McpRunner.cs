@@ -88,7 +88,7 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
         }
 
         var onProgress = call?.OnProgress is { } report
-            ? progress => report(progress with { Message = progress.Message is { } text ? server.CreateMask().Apply(text) : null })
+            ? progress => report(progress with { Message = progress.Message is { } text ? server.Redact(text) : null })
             : (Action<ToolProgress>?)null;
         var request = new Request(definition, config, parameters, GetBuyer(call?.Key.Caller), onProgress);
         return (await RouteAsync(server, request, cancellationToken).ConfigureAwait(false)).Mask(server.CreateMask());

@@ -89,9 +89,11 @@ internal sealed class McpServer(
         }
     }
 
-    /// <summary>Creates the mask for the server's credentials, including the current access token of its login.</summary>
-    public CredentialMask CreateMask() =>
-        login is null ? spec.CreateMask() : new(spec.Headers.Append(KeyValuePair.Create("Authorization", $"Bearer {login.Tokens.AccessToken}")));
+    /// <summary>Creates the mask for the server's credentials, including those of its login.</summary>
+    public CredentialMask CreateMask() => spec.CreateMask(login?.Secrets ?? []);
+
+    /// <summary>Masks the server's credentials in text that the server produced.</summary>
+    public string Redact(string text) => CreateMask().Apply(text);
 
     /// <summary>Returns the open connection, starting the server if necessary, or a refusal if the server is unavailable.</summary>
     /// <param name="timeout">The maximum time to wait for the server to start.</param>
@@ -172,7 +174,7 @@ internal sealed class McpServer(
             var reason = limit.IsCancellationRequested
                 ? $"The server did not respond within {CheckTimeout.TotalSeconds:0} s."
                 : McpServerHandshake.DescribeFailure(e, login);
-            return new McpServerStatus(name, spec.Redact(reason), McpServerHandshake.IsAuthenticationFailure(e)) { LoginCommand = login?.Command };
+            return new McpServerStatus(name, Redact(reason), McpServerHandshake.IsAuthenticationFailure(e)) { LoginCommand = login?.Command };
         }
     }
 
@@ -235,7 +237,7 @@ internal sealed class McpServer(
 
     private string DescribeStartup()
     {
-        var stderrNote = _handshake!.StderrTail is { Length: > 0 } stderr ? $" Last output: {spec.Redact(stderr)}" : "";
+        var stderrNote = _handshake!.StderrTail is { Length: > 0 } stderr ? $" Last output: {Redact(stderr)}" : "";
         return spec.Command is null
             ? $"The MCP server at {spec.Label} has not responded after {_handshake.Elapsed.TotalSeconds:0} s. Still waiting."
             : $"The MCP server {spec.Label} is still starting after {_handshake.Elapsed.TotalSeconds:0} s. "
@@ -259,7 +261,7 @@ internal sealed class McpServer(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stopping.Token);
         using var work = beginWork?.Invoke(
             spec.Command is null ? $"Connecting to the MCP server at {spec.Label}" : $"Starting the MCP server {spec.Label}, which may download dependencies",
-            () => spec.Redact(handshake.StderrTail)
+            () => Redact(handshake.StderrTail)
         );
         try
         {
@@ -273,7 +275,7 @@ internal sealed class McpServer(
         {
             lock (_gate)
             {
-                _lastError = spec.Redact(
+                _lastError = Redact(
                     limit.IsCancellationRequested ? $"The server did not respond within {McpServerSpec.StartupTimeout.TotalMinutes:0} minutes." : e.Message
                 );
                 _requiresCredentials = e.InnerException is { } last && McpServerHandshake.IsAuthenticationFailure(last);

@@ -93,7 +93,7 @@ internal sealed class McpServerHandshake(
             AdditionalHeaders = spec.Headers.ToDictionary(),
             OAuth = login?.CreateOptions(),
         };
-        var handler = McpMessageStream.WrapResponses(CreateHttpHandler());
+        var handler = McpMessageStream.WrapResponses(CreateHttpHandler(spec.Endpoint!));
         var http = new HttpClient(login?.CreateHandler(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
         var connection = await OpenAsync(handshake, new HttpClientTransport(options, http, ownsHttpClient: true), null, cancellationToken)
             .ConfigureAwait(false);
@@ -111,15 +111,18 @@ internal sealed class McpServerHandshake(
         );
 
     /// <summary>Creates the handler for requests to a remote server. It follows only redirects that keep credentials within their origin.</summary>
-    public static HttpMessageHandler CreateHttpHandler() =>
-        new SameOriginRedirectHandler(
-            new SocketsHttpHandler
-            {
-                UseCookies = false,
-                AllowAutoRedirect = false,
-                AutomaticDecompression = DecompressionMethods.All,
-                ConnectTimeout = ConnectTimeout,
-            }
+    public static HttpMessageHandler CreateHttpHandler(Uri server) =>
+        new McpDestinationHandler(
+            server,
+            new SameOriginRedirectHandler(
+                new SocketsHttpHandler
+                {
+                    UseCookies = false,
+                    AllowAutoRedirect = false,
+                    AutomaticDecompression = DecompressionMethods.All,
+                    ConnectTimeout = ConnectTimeout,
+                }
+            )
         );
 
     /// <summary>Returns a description of a failure for the operator.</summary>

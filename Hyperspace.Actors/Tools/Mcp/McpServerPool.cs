@@ -138,10 +138,7 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
         {
             var code =
                 McpServerHandshake.IsAuthenticationFailure(e) && !server.Spec.HasAuthorizationHeader ? ErrorCodes.LoginRequired : ErrorCodes.BridgeFailed;
-            return (
-                null,
-                new Refusal(code, $"Could not list the MCP server's tools: {server.Spec.Redact(McpServerHandshake.DescribeFailure(e, server.Login))}")
-            );
+            return (null, new Refusal(code, $"Could not list the MCP server's tools: {server.Redact(McpServerHandshake.DescribeFailure(e, server.Login))}"));
         }
     }
 
@@ -171,6 +168,7 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
                 or McpException
                 or JsonException
                 or FormatException
+                or InvalidDataException
                 or TimeoutException
                 or OperationCanceledException
                 or ArgumentException

@@ -133,11 +133,9 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
         && IsSame(Headers, other.Headers)
         && IsSame(Sandbox, other.Sandbox);
 
-    /// <summary>Creates the mask for the credentials among the server's environment variables and headers.</summary>
-    public CredentialMask CreateMask() => new(Env.Concat(Headers));
-
-    /// <summary>Masks the server's credentials in text that the server produced.</summary>
-    public string Redact(string text) => CreateMask().Apply(text);
+    /// <summary>Creates the mask for the given secrets and for the credentials in the server's environment variables, headers and URL.</summary>
+    public CredentialMask CreateMask(params IEnumerable<string> secrets) =>
+        new([.. Env, .. Headers, KeyValuePair.Create("URL", Url), .. secrets.Select(secret => KeyValuePair.Create("SECRET", secret))]);
 
     private static bool IsSame(IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
         one.Count == other.Count && one.All(e => other.TryGetValue(e.Key, out var value) && value == e.Value);

@@ -107,7 +107,7 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, McpSa
         }
         catch (Exception e)
         {
-            warn($"Unhandled exception in a call to MCP server {spec.Label}: {spec.Redact(e.ToString())}");
+            warn($"Unhandled exception in a call to MCP server {spec.Label}: {spec.CreateMask().Apply(e.ToString())}");
             return new StandbyFrame
             {
                 Outcome = new()

@@ -15,12 +15,17 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
 
     private readonly SemaphoreSlim _refreshLock = new(1, 1);
     private volatile TokenContainer _tokens = tokens;
+    private volatile TokenContainer _previous = tokens;
 
     // The last refresh token that was rotated or rejected, and the response to it.
     private (string Token, HttpStatusCode Status, string Body)? _spent;
 
     /// <summary>The current tokens.</summary>
     public TokenContainer Tokens => _tokens;
+
+    /// <summary>The secrets to mask. Includes the previous tokens, because another connection can refresh them during a call.</summary>
+    public IEnumerable<string> Secrets =>
+        new[] { _tokens, _previous }.SelectMany(t => new[] { t.AccessToken, t.RefreshToken, t.ClientSecret }).OfType<string>();
 
     /// <summary>The command that renews the login.</summary>
     public string Command => $"hyperspace tools login {resource}";
@@ -41,6 +46,7 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
 
     public ValueTask StoreTokensAsync(TokenContainer tokens, CancellationToken cancellationToken)
     {
+        _previous = _tokens;
         _tokens = tokens;
         save();
         return ValueTask.CompletedTask;

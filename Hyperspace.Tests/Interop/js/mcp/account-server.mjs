@@ -73,6 +73,7 @@ async function serveHttp(origin) {
   };
 
   async function serve(request, response) {
+    if (mode === "echo" && request.auth) return response.status(500).send(`Cannot serve ${request.auth.token}`);
     let transport = sessions.get(request.headers["mcp-session-id"]);
     if (!transport) {
       transport = new StreamableHTTPServerTransport({ sessionIdGenerator: randomUUID, onsessioninitialized: (id) => sessions.set(id, transport) });
@@ -90,7 +91,7 @@ async function serveHttp(origin) {
   app.all("/moved/:status", (request, response) => response.redirect(Number(request.params.status), "/open"));
   app.all("/away", (_, response) => response.redirect(307, `${origin.replace("127.0.0.1", "localhost")}/open`));
 
-  // Expires all access tokens, and sets the response to later requests: rotate, keep (the refresh token), down, revoke or deny.
+  // Expires all access tokens, and sets the response to later requests: rotate, keep (the refresh token), down, revoke, deny or echo.
   app.get("/expire/:mode", (request, response) => {
     mode = request.params.mode;
     access.clear();
