@@ -103,7 +103,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         if (FindImported(store) is { } imported)
         {
-            Sender.Tell(new MemoryStored(imported.Id, 1, 0) { IsDuplicate = true });
+            Sender.Tell(new MemoryStored(imported.Id, 1, 0) { DuplicateAudience = imported.Audience });
             return;
         }
 

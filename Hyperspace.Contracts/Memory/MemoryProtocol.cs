@@ -120,8 +120,8 @@ public enum MemoryScopes
 /// <param name="Refusal">The reason that the note has too few replicas, or null if no peer rejected it.</param>
 public sealed record MemoryStored(string Id, int ReplicaCount, int PublicReplicaCount, string? Refusal = null)
 {
-    /// <summary>Whether the imported note already existed, so that nothing was stored. Its other replicas are then not counted.</summary>
-    public bool IsDuplicate { get; init; }
+    /// <summary>If an imported note already existed, the existing audience. Nothing is then stored, and other replicas are not counted.</summary>
+    public Audience? DuplicateAudience { get; init; }
 }
 
 /// <summary>The content of a note as its audience would read it, after redaction.</summary>

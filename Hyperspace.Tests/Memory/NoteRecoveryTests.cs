@@ -50,11 +50,19 @@ public sealed class NoteRecoveryTests
         Assert.Empty((await target.CallAsync("memory.list")).AsArray());
 
         await File.WriteAllLinesAsync(file, [.. lines, lines[0]]);
-        Assert.Equal("""{"imported":2,"existing":1,"expired":1}""", JsonNode.Parse((await ImportAsync()).Output)!.ToJsonString());
+        var counts = JsonNode.Parse((await ImportAsync()).Output)!.ToJsonString();
         var imported = (await target.CallAsync("memory.list")).AsArray();
+        var id = (string)imported[0]!["id"]!;
+        Assert.Equal($$"""{"imported":2,"existing":1,"expired":1,"madePrivate":["{{id}}"]}""", counts);
         Assert.Equal(exported.Select(Describe), imported.Select(Describe));
         Assert.Equal((string?)imported[0]!["id"], (string?)imported[1]!["replacedBy"]);
         Assert.All(imported, note => Assert.Equal("private", (string?)note!["audience"]));
+
+        string[] retry = ["memory", "import", file, "--keep-audience", "--data", target.DataDirectory];
+        Assert.Matches($"private on this peer: {id}\\s+.*memory forget ID", (await Cli.RunAsync(null, retry)).Errors);
+        await target.CallAsync("memory.forget", new { id });
+        Assert.Equal("", (await Cli.RunAsync(null, retry)).Errors);
+        Assert.Equal(["public", "private"], (await target.CallAsync("memory.list")).AsArray().Select(note => (string?)note!["audience"]));
 
         Task<CliResult> ImportAsync() => Cli.RunAsync(null, "memory", "import", file, "--json", "--data", target.DataDirectory);
         static string Describe(JsonNode? note) => $"{note!["content"]} {note["at"]} {note["sessionId"]} {note["tags"]} {note["expiresAt"]}";

@@ -135,9 +135,9 @@ internal static class MemoryMethods
             stored.Id,
             stored.ReplicaCount,
             stored.PublicReplicaCount,
-            name,
+            stored.DuplicateAudience is { } existing ? directory.GetAudienceName(existing) : name,
             stored.Refusal,
-            stored.IsDuplicate ? DuplicateNotice : notice
+            stored.DuplicateAudience is null ? notice : DuplicateNotice
         );
     }
 

@@ -22,8 +22,22 @@ internal static class MemoryImportCommand
         var keepAudience = new Option<bool>("--keep-audience") { Description = "Share each note with its original audience (default: all notes are private)." };
         return new Command("import", "Import exported notes. Notes that already exist are skipped.") { file, keepAudience }.WithApiCall(
             async (parsed, client, ct) => await ImportAsync(client, await ReadAsync(parsed.GetValue(file)!, ct), parsed.GetValue(keepAudience), ct),
-            Print.Fields
+            PrintResult
         );
+    }
+
+    private static void PrintResult(JsonNode? result)
+    {
+        var ids = result!["madePrivate"]!.AsArray();
+        result["madePrivate"] = ids.Count;
+        Print.Fields(result);
+        if (ids.Count > 0)
+        {
+            Console.Error.WriteLine($"These notes were shared in the export, but are private on this peer: {string.Join(' ', ids.Select(id => $"{id}"))}");
+            Console.Error.WriteLine(
+                "An import never changes an existing note. To share them, delete each with 'hyperspace memory forget ID', then import with --keep-audience."
+            );
+        }
     }
 
     /// <summary>Reads all notes, oldest first, so that an invalid line is found before anything is stored.</summary>
@@ -65,6 +79,7 @@ internal static class MemoryImportCommand
         // Notes get new IDs. This maps the exported ID of a replacement to the new ID of the note that it replaces.
         var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
         var (imported, existing, expired) = (0, 0, 0);
+        var madePrivate = new List<string>();
         foreach (var (line, note) in notes)
         {
             if (note.ExpiresAt <= TimeProvider.System.GetUtcNow())
@@ -98,6 +113,11 @@ internal static class MemoryImportCommand
 
             // With an explicit audience, the only notice is that the note already exists.
             _ = stored["notice"] is null ? imported++ : existing++;
+            if (note.Audience != "private" && (string?)stored["audience"] == "private")
+            {
+                madePrivate.Add(stored["id"]!.GetValue<string>());
+            }
+
             if (note.ReplacedBy is { } replacement)
             {
                 replaced[replacement] = stored["id"]!.GetValue<string>();
@@ -109,6 +129,7 @@ internal static class MemoryImportCommand
             ["imported"] = imported,
             ["existing"] = existing,
             ["expired"] = expired,
+            ["madePrivate"] = ToolsCommand.ToJsonArray(madePrivate.Distinct()),
         };
     }
 
