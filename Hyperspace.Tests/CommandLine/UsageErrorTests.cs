@@ -17,7 +17,7 @@ public class UsageErrorTests
     [InlineData("start|--relay|/ip4/127.0.0.1/tcp/1", "--relay")]
     [InlineData("start|--relay-budget|2GB", "--relay-budget")]
     [InlineData("start|--retention|0d", "--retention")]
-    [InlineData("start|--ledger-retention|30", "--ledger-retention")]
+    [InlineData("start|--ledger-retention|30h", "--ledger-retention")]
     [InlineData("start|--max-disk|5", "--max-disk")]
     [InlineData("start|--max-traffic|50", "--max-traffic")]
     [InlineData("start|--relay-bytes|many", "--relay-bytes")]

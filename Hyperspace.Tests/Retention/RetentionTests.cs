@@ -4,8 +4,10 @@ using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.State;
 using Hyperspace.Client;
+using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Circles;
@@ -35,6 +37,16 @@ public class RetentionTests
         var finding = Assert.Single(diagnosis["findings"]!.AsArray(), finding => (string?)finding!["part"] == "retention")!;
         Assert.EndsWith("The first deletion is in 30 days.", (string)finding["problem"]!, StringComparison.Ordinal);
         Assert.Contains(diagnosis["disk"]!["stores"]!.AsArray(), store => (string?)store!["name"] == "payments.db" && (long)store["bytes"]! > 0);
+    }
+
+    [Theory]
+    [InlineData(1_000_000, false)]
+    [InlineData(1_100_000, true)]
+    public void Disk_use_above_the_limit_is_reported_without_a_sweep(long bytes, bool isOver)
+    {
+        var disk = StorageReport.ToDiskUse([new StoreSize("journal.db", bytes)], new() { MaxDiskBytes = 1_000_000 });
+        Assert.Equal(isOver, StorageReport.CheckLimit(disk) is not null);
+        Assert.Equal(isOver, StorageReport.Describe(disk).Contains("over the limit", StringComparison.Ordinal));
     }
 
     [Fact]

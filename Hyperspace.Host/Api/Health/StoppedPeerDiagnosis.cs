@@ -77,6 +77,7 @@ internal sealed class StoppedPeerDiagnosis(
         {
             var (options, port) = settings();
             disk = StorageReport.ToDiskUse(new PeerStorage(options, () => stores).Measure(), options.Retention);
+            findings.Add(StorageReport.CheckLimit(disk));
             findings.AddRange([.. await CheckDatabaseAndPortsAsync(options, port, cancellationToken), .. await CheckNetworkAsync(options, cancellationToken)]);
             if (options.Chains.Count > 0 && IdentityStore.Exists(dataDirectory) && DirectoryFindings.CheckKeys(dataDirectory, stores) is null)
             {

@@ -12,6 +12,7 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
 {
     // Smaller stores, such as keys and settings, appear only in the JSON.
     private const long MinListedBytes = 100_000;
+    private const string LimitRemedy = "Raise --max-disk, or lower --retention or --ledger-retention. Notes, lessons and account totals are never deleted.";
 
     /// <summary>Measures the running peer's stores.</summary>
     public async Task<(DiskUse Disk, IReadOnlyList<Finding> Findings)> CreateAsync(CancellationToken cancellationToken)
@@ -36,7 +37,7 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
     /// <summary>Returns one line with the total, the limits and the larger stores.</summary>
     public static string Describe(DiskUse disk)
     {
-        var limit = disk.MaxBytes is { } max ? $" of {ByteSize.Format(max)}" : "";
+        var limit = disk.MaxBytes is { } max ? $" of {ByteSize.Format(max)}{(disk.TotalBytes > max ? ", over the limit" : "")}" : "";
         var stores = string.Join(
             ", ",
             disk.Stores.Where(store => store.Bytes >= MinListedBytes).Select(store => $"{store.Name} {ByteSize.Format(store.Bytes)}")
@@ -47,6 +48,12 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
     /// <summary>Returns one line with the retention periods.</summary>
     public static string DescribeRetention(DiskUse disk) =>
         $"traces {FormatDays(disk.RetentionDays)}, individual payments {FormatDays(disk.LedgerRetentionDays)}";
+
+    /// <summary>Returns a warning if the stores are larger than the disk limit, or null.</summary>
+    public static Finding? CheckLimit(DiskUse disk) =>
+        disk.TotalBytes > disk.MaxBytes
+            ? Findings.Warning("retention", $"The stores exceed the disk limit, so traces may be deleted early. Disk use: {Describe(disk)}.", LimitRemedy)
+            : null;
 
     private static IEnumerable<Finding> Check(DiskUse disk, RetentionStatus? status)
     {
@@ -65,8 +72,12 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
             yield return Findings.Warning(
                 "retention",
                 $"The stores reached the disk limit, so traces are kept for only {FormatDays(disk.RetentionDays)}. Disk use: {Describe(disk)}.",
-                "Raise --max-disk, or lower --retention or --ledger-retention. Notes, lessons and account totals are never deleted."
+                LimitRemedy
             );
+        }
+        else if (CheckLimit(disk) is { } exceeded)
+        {
+            yield return exceeded;
         }
 
         if (status?.Error is { } error)

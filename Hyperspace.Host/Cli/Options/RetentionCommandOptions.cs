@@ -14,7 +14,7 @@ internal sealed class RetentionCommandOptions
     private readonly Option<string?> _traces = new("--retention")
     {
         Description =
-            "The time after which trace payloads, idle sessions and ended tasks are deleted, in days such as 7d, or 'unlimited' (default: 30d). "
+            "The time after which trace payloads, idle sessions and ended tasks are deleted, in days such as 7 or 7d, or 'unlimited' (default: 30d). "
             + "[env: HYPERSPACE_RETENTION]",
     };
 
@@ -45,8 +45,7 @@ internal sealed class RetentionCommandOptions
 
     private static TimeSpan ParsePeriod((string Text, string Source) setting) =>
         setting.Text.Equals(Unlimited, StringComparison.OrdinalIgnoreCase) ? TimeSpan.MaxValue
-        : setting.Text is [.. var number, 'd']
-        && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
+        : int.TryParse(setting.Text is [.. var number, 'd'] ? number : setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
         && days >= RetentionLimits.MinPeriod.Days
         && days <= RetentionLimits.MaxPeriod.Days
             ? TimeSpan.FromDays(days)
