@@ -158,6 +158,7 @@ public sealed class FunctionOffer : IAsyncDisposable
             ? await RunAsync(context.Request.InputStream, withdrawn).ConfigureAwait(false)
             : (HttpStatusCode.Unauthorized, Serialize("Only the peer can call this function."));
         var bytes = Encoding.UTF8.GetBytes(body);
+        response.Headers["Hyperspace-Function"] = "true";
         (response.StatusCode, response.ContentType, response.ContentLength64) = ((int)status, $"{mediaType}; charset=utf-8", bytes.Length);
         await response.OutputStream.WriteAsync(bytes, withdrawn).ConfigureAwait(false);
     }

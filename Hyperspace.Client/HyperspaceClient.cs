@@ -50,6 +50,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
 {
     private const int MaxAttempts = 3;
     private const string SessionNotFound = "SESSION_NOT_FOUND";
+    private const string ToolFailedPrefix = "TOOL_FAILED: ";
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
     private static readonly JsonSerializerOptions RequestJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
@@ -138,7 +139,8 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             result = await CallAsync(invoke, cancellationToken).ConfigureAwait(false);
         }
 
-        return result.Ok ? result : throw new HyperspaceException($"{result.Error} {result.Content}".Trim(), "TOOL_FAILED");
+        var error = result.Error?.StartsWith(ToolFailedPrefix, StringComparison.Ordinal) == true ? result.Error[ToolFailedPrefix.Length..] : result.Error;
+        return result.Ok ? result : throw new HyperspaceException($"{error} {result.Content}".Trim(), "TOOL_FAILED");
     }
 
     /// <summary>Offers a function as a tool until the returned offer is disposed. The function's parameters become the tool's parameters.</summary>

@@ -57,7 +57,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         var file = Assert.Single(ResultFile.FromBlocks((await hyperspace.CallToolAsync(offer.ToolId, new { name = "a b.pdf" })).Blocks));
         Assert.Equal(("a b.pdf", "application/pdf", "%PDF"), (file.Name, file.MimeType, System.Text.Encoding.UTF8.GetString(file.Data!)));
         var refused = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "" }));
-        Assert.EndsWith("Name the file.", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(("TOOL_FAILED", "The tool reported an error. Name the file."), (refused.Code, refused.Message));
         var failed = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "crash" }));
         Assert.EndsWith("The function failed with an unexpected error.", failed.Message, StringComparison.Ordinal);
 

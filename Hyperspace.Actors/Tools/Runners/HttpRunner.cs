@@ -19,6 +19,9 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <param name="signer">Adds signed call details to each request, or null to send unsigned requests.</param>
 internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner, IDisposable
 {
+    // The SDKs set this header. An HTTP status means nothing to the caller of a function.
+    private const string FunctionHeader = "Hyperspace-Function";
+
     private readonly HttpClient _client = new(
         new SocketsHttpHandler
         {
@@ -97,7 +100,9 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
                 ? run
                 : ToolRunResult.Failure(
                     ErrorCodes.ToolFailed,
-                    $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
+                    response.Headers.Contains(FunctionHeader)
+                        ? "The tool reported an error."
+                        : $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
                     run.Content,
                     run.Structured,
                     run.Blocks

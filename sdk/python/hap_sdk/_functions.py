@@ -66,6 +66,7 @@ class FunctionServer:
                 self.send_response(status)
                 self.send_header("Content-Type", f"{media_type}; charset=utf-8")
                 self.send_header("Content-Length", str(len(body)))
+                self.send_header("Hyperspace-Function", "true")
                 self.end_headers()
                 self.wfile.write(body)
 

@@ -249,7 +249,7 @@ class RealPeers(unittest.TestCase):
                 adding, rendering = await seller.tool.offer(add, price=0.01), await seller.tool.offer(render)
                 result = await buyer.tool.call(adding, {"a": 2}, max_price=0.01)
                 self.assertEqual(({"sum": 3}, 0.49), (result.structured, result.budget and result.budget.remaining))
-                for params, message in (({"a": -1}, "TOOL_FAILED.*Use a positive number"), ({"a": "x"}, "INVALID_PARAMS")):
+                for params, message in (({"a": -1}, "^TOOL_FAILED: The tool reported .* Use a positive number"), ({"a": "x"}, "INVALID_PARAMS")):
                     with self.assertRaisesRegex(HAPError, message):
                         await buyer.tool.call(adding.id, params, max_price=0.01)
                 self.assertEqual([File(b"%PDF", "application/pdf", "a b.pdf")], files_of(await buyer.tool.call(rendering.id, {"text": "%PDF"})))

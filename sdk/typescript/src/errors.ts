@@ -31,6 +31,11 @@ export class HyperspaceError extends Error {
   }
 }
 
+/** Creates the error for a failed tool result, whose text already starts with a code. */
+export function toolFailed(text: string, method: string, result: object): HyperspaceError {
+  return new HyperspaceError('TOOL_FAILED', text.replace(/^TOOL_FAILED: /, '').trim(), { method, data: { ...result } })
+}
+
 /** An error that a task handler or an offered function throws to send its message to the caller. */
 export class TaskError extends Error {
   override readonly name = 'TaskError'

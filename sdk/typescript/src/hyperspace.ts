@@ -25,7 +25,7 @@ import {
   methods,
 } from './api.js'
 import { Connection } from './connection.js'
-import { HyperspaceError } from './errors.js'
+import { HyperspaceError, toolFailed } from './errors.js'
 import { type OfferOptions, type OfferedTool, type ToolFunction, offer } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
 import { type PeerOptions, folderOf } from './peer.js'
@@ -255,7 +255,7 @@ export class Hyperspace implements AsyncDisposable {
       await (this.#defaultSession = this.#beginDefaultSession())
       return this.call('tool.invoke', invoke, options)
     })
-    if (!result.ok) throw new HyperspaceError('TOOL_FAILED', `${result.error} ${result.content}`.trim(), { method: 'tool.invoke', data: { ...result } })
+    if (!result.ok) throw toolFailed(`${result.error} ${result.content}`, 'tool.invoke', result)
     return result
   }
 
@@ -297,7 +297,7 @@ export class Hyperspace implements AsyncDisposable {
     } finally {
       await this.#sessions.during(params.sessionId, () => stream.return(undefined))
     }
-    if (!result.ok) throw new HyperspaceError('TOOL_FAILED', result.error ?? 'The stream ended unexpectedly.', { method: 'tool.stream', data: { ...result } })
+    if (!result.ok) throw toolFailed(result.error ?? 'The stream ended unexpectedly.', 'tool.stream', result)
     return result
   }
 

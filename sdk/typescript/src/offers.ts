@@ -56,7 +56,8 @@ export async function offer<Params>(connection: Connection, run: ToolFunction<Pa
 async function respond<Params>(name: string, run: ToolFunction<Params>, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const abandoned = new AbortController()
   response.once('close', () => response.writableEnded || abandoned.abort())
-  const send = (status: number, [type, body]: [string, string]) => response.writeHead(status, { 'Content-Type': `${type}; charset=utf-8` }).end(body)
+  const send = (status: number, [type, body]: [string, string]) =>
+    response.writeHead(status, { 'Content-Type': `${type}; charset=utf-8`, 'Hyperspace-Function': 'true' }).end(body)
   try {
     send(200, await serialize(await run((await json(request)) as Params, { signal: abandoned.signal })))
   } catch (error) {

@@ -86,6 +86,7 @@ test('an offered function is called in one line, and a thrown error is refunded'
   assert.deepEqual([structured, budget.remaining], [{ sum: 5 }, 0.99])
   const failed = await caller.tool.call(offered.id, { a: -1 }).catch(error => error)
   assert.deepEqual([failed.code, failed.data.cost, failed.data.content], ['TOOL_FAILED', 0, 'Use a positive number.'])
+  assert.equal(failed.message, 'TOOL_FAILED: The tool reported an error. 0.01 USDC was refunded. Use a positive number.')
   assert.deepEqual((await worker.tool.call('add', { a: 1, b: 1 })).structured, { sum: 2 })
   await offered.close()
   assert.ok(!(await worker.tool.list()).some(tool => tool.id === offered.id))

@@ -77,7 +77,7 @@ class ToolMixin(Namespace):
         send = self._caller.call if session_id else self._caller.call_in_default_session
         result: api.ToolResult = await send("tool.invoke", invoke, api.ToolResult)
         if not result.ok:
-            raise HAPError("TOOL_FAILED", f"{result.error} {result.content}".strip(), data=result)
+            raise HAPError("TOOL_FAILED", f"{result.error} {result.content}".removeprefix("TOOL_FAILED: ").strip(), data=result)
         return result
 
     async def offer(
