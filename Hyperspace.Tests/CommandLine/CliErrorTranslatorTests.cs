@@ -19,6 +19,8 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
     [InlineData("memory forget", "Specify one of id, sessionId or all: true.", "Specify one of id, --session or --all.")]
     [InlineData("task run x1", "BUDGET_EXCEEDED: Too expensive.", "BUDGET_EXCEEDED: Too expensive. Run the task with a higher --budget.")]
     [InlineData("invoke x1 {}", "BUDGET_EXCEEDED: Too expensive.", "BUDGET_EXCEEDED: Too expensive. Pass a higher --budget.")]
+    [InlineData("task resume x1", "BUDGET_EXCEEDED", "BUDGET_EXCEEDED Pass a higher --budget. The default is the unspent budget of the last failed task.")]
+    [InlineData("tools import x1", "Output:\r\nError\u001b\nUse allowRead.", "Output:\n  Error\\u001b\n  Use --allow-read.")]
     public void Message_names_commands_and_options(string line, string message, string expected) =>
         Assert.Equal(expected, CliErrorTranslator.FormatError(CommandTree.CreateRoot().Parse(line), message));
 

@@ -12,7 +12,7 @@ public sealed class SellerCommandTests(PeerProcessFixture peer) : IClassFixture<
     {
         await using var site = await LoopbackSite.StartAsync(s => s.MapPost("/sum", () => "3"));
         var added = await RunAsync("tools", "add", "sum", "Adds numbers.", "--url", site.Urls.First() + "/sum", "--price", "0.01", "--header", "X-Key: k");
-        Assert.Equal($"Offered as {peer.PeerId}/sum for 0.01 USDC.{Environment.NewLine}", added);
+        Assert.Equal($"Offered as {peer.PeerId}/sum for 0.01 USDC (audience: public).{Environment.NewLine}", added);
         await RunAsync("tools", "price", "sum", "0.02");
         var again = await Cli.RunAsync(null, "tools", "add", "sum", "Adds more.", "--url", site.Urls.First() + "/sum", "--data", peer.DataDirectory);
         Assert.Contains("Pass a price to replace the tool", again.Errors, StringComparison.Ordinal);
@@ -32,6 +32,14 @@ public sealed class SellerCommandTests(PeerProcessFixture peer) : IClassFixture<
         var wrong = await Cli.RunAsync(null, "tools", "add", "x", "y", "--data", peer.DataDirectory);
         Assert.Equal(2, wrong.ExitCode);
         Assert.Contains("--builtin", wrong.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Offer_prints_the_audience_that_a_replaced_tool_keeps()
+    {
+        string[] add = ["tools", "add", "kept", "Keeps its audience.", "--url", "http://127.0.0.1:1/"];
+        await RunAsync([.. add, "--audience", "private"]);
+        Assert.EndsWith("/kept free of charge (audience: private).", (await RunAsync(add)).Trim(), StringComparison.Ordinal);
     }
 
     [Theory]

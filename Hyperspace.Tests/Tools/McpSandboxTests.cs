@@ -222,8 +222,7 @@ public sealed class McpSandboxTests : IDisposable
         var spec = Shell($"cat {_project}/docs/note.txt >&2", SandboxSettings.Default);
         servers.Add(spec);
         var (_, refusal) = await servers.ListAsync(spec.Key, HangGuard.Timeout, CancellationToken.None);
-        Assert.Contains("note.txt", refusal!.Message, StringComparison.Ordinal);
-        Assert.Contains("allowRead", refusal.Message, StringComparison.Ordinal);
+        Assert.Matches(@"Last server output:\n.*note\.txt.*\n.*allowRead", refusal!.Message);
     }
 
     private static void Write(string path, string text)

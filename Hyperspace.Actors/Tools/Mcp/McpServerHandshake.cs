@@ -67,12 +67,12 @@ internal sealed class McpServerHandshake(
             }
         }
 
-        var stderrNote = StderrTail is { Length: > 0 } stderr ? $" Last server output: {stderr}" : "";
+        var stderrNote = StderrTail is { Length: > 0 } stderr ? $" Last server output:\n{stderr}" : "";
         var sandboxNote =
             _process is not null && McpSandbox.IsUsed(spec.Sandbox)
-                ? " The server ran in a sandbox. If it needs more files, grant them with allowRead or allowWrite."
+                ? "\nThe server ran in a sandbox. If it needs more files, grant them with allowRead or allowWrite."
                 : "";
-        throw new IOException(string.Join(" Then: ", failures.Distinct()) + sandboxNote + stderrNote, last);
+        throw new IOException(string.Join(" Then: ", failures.Distinct()) + stderrNote + sandboxNote, last);
     }
 
     private async Task<McpConnection> OpenAsync(HandshakeKind handshake, CancellationToken cancellationToken)

@@ -79,7 +79,7 @@ internal static class ToolsCommand
                     );
                 }
 
-                return await client.CallAsync(
+                var result = await client.CallAsync(
                     "tool.register",
                     new JsonObject
                     {
@@ -101,13 +101,23 @@ internal static class ToolsCommand
                     },
                     ct
                 );
+                return await AddAudiencesAsync(client, result!, [$"{result!["toolId"]}"], ct);
             },
-            (parsed, result) => PrintOffered(result!["toolId"], parsed.GetValue(price), parsed.GetValue(audience))
+            (parsed, result) => PrintOffered(result!, result!["toolId"], parsed.GetValue(price))
         );
     }
 
-    internal static void PrintOffered(JsonNode? toolId, string? price, string? audience)
+    /// <summary>Adds each tool's audience to a registration's result. Only the peer knows it, because a replaced tool keeps its audience.</summary>
+    internal static async Task<JsonNode> AddAudiencesAsync(ApiClient client, JsonNode result, List<string> toolIds, CancellationToken cancellationToken)
     {
+        var tools = (await client.CallAsync("tool.list", null, cancellationToken))!.AsArray().Where(tool => toolIds.Contains($"{tool!["id"]}"));
+        result["audiences"] = new JsonObject(tools.Select(tool => KeyValuePair.Create($"{tool!["id"]}", tool["audience"]?.DeepClone())));
+        return result;
+    }
+
+    internal static void PrintOffered(JsonNode result, JsonNode? toolId, string? price)
+    {
+        var audience = result["audiences"]![$"{toolId}"];
         var terms = ParseAmount(price ?? "0").GetValue<decimal>() == 0 ? "free of charge" : $"for {price} USDC";
         Console.Out.WriteLine($"Offered as {toolId} {terms}{(audience is null ? "" : $" (audience: {audience})")}.");
     }

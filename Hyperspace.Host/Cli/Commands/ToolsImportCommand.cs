@@ -130,7 +130,8 @@ internal sealed class ToolsImportCommand
             using var progress = ProgressIndicator.Start(
                 $"Starting {Print.EscapeLine($"{registration["name"] ?? "the MCP server"}")} (npx and uvx download it on first use)"
             );
-            return (await client.CallAsync(Method, registration.DeepClone().AsObject(), cancellationToken))!;
+            var result = (await client.CallAsync(Method, registration.DeepClone().AsObject(), cancellationToken))!;
+            return await ToolsCommand.AddAudiencesAsync(client, result, ToList(result["toolIds"]), cancellationToken);
         }
     }
 
@@ -164,7 +165,7 @@ internal sealed class ToolsImportCommand
         }
         else
         {
-            await PeerNames.PrintAsync(client, result, () => PrintImported(parsed, result, parsed.GetValue(_audience)), cancellationToken);
+            await PeerNames.PrintAsync(client, result, () => PrintImported(parsed, result), cancellationToken);
         }
 
         return 0;
@@ -300,11 +301,11 @@ internal sealed class ToolsImportCommand
             var (writer, text) = outcome["error"] is { } error
                 ? (Console.Error, $"Failed {name}: {error}")
                 : (Console.Out, $"Skipped {name}: {outcome["skipped"]}");
-            writer.WriteLine(Print.EscapeLine(text));
+            writer.WriteLine(Print.EscapeIndented(text));
             return;
         }
 
-        PrintImported(parsed, result, parsed.GetValue(_audience) ?? PeerDirectoryExtensions.PrivateName);
+        PrintImported(parsed, result);
         foreach (
             var (list, text) in new[] { ("allowRead", "can read"), ("allowWrite", "can read and write"), ("unusedSettings", "runs without these settings:") }
         )
@@ -316,7 +317,7 @@ internal sealed class ToolsImportCommand
         }
     }
 
-    private void PrintImported(ParseResult parsed, JsonNode result, string? audience)
+    private void PrintImported(ParseResult parsed, JsonNode result)
     {
         if (result["available"] is { } available)
         {
@@ -326,7 +327,7 @@ internal sealed class ToolsImportCommand
 
         foreach (var id in result["toolIds"]!.AsArray())
         {
-            ToolsCommand.PrintOffered(id, parsed.GetValue(_price), audience);
+            ToolsCommand.PrintOffered(result, id, parsed.GetValue(_price));
         }
 
         foreach (var withdrawn in result["withdrawn"]!.AsArray())

@@ -49,20 +49,23 @@ internal static partial class CliErrorTranslator
 
     /// <summary>
     /// Formats an error as one escaped line, with API names replaced by CLI commands and options. If a budget was too small, adds advice on how to raise it.
+    /// The errors of <c>tools import</c> keep their line breaks, because they quote a server's output.
     /// </summary>
     /// <param name="parsed">The command line that caused the error.</param>
     /// <param name="error">The error's message, preceded by its code if it has one.</param>
     public static string FormatError(ParseResult parsed, string error)
     {
-        var text = Print.EscapeLine(Translate(parsed, error));
+        var (command, translated) = (parsed.CommandResult.Command.GetPath(), Translate(parsed, error));
+        var text = command == "tools import" ? Print.EscapeIndented(translated) : Print.EscapeLine(translated);
         if (!error.Contains(ErrorCodes.BudgetExceeded, StringComparison.Ordinal))
         {
             return text;
         }
 
-        return parsed.CommandResult.Command.GetPath() switch
+        return command switch
         {
             "task run" or "task get" => $"{text} Run the task with a higher --budget.",
+            "task resume" => $"{text} Pass a higher --budget. The default is the unspent budget of the last failed task.",
             "invoke" when parsed.GetResult("--session") is null && !text.Contains("--max-price", StringComparison.Ordinal) => $"{text} Pass a higher --budget.",
             _ => text,
         };

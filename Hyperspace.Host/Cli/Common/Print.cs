@@ -85,6 +85,9 @@ internal static class Print
             text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n').Select(line => string.Join('\t', line.Split('\t').Select(EscapeLine)))
         );
 
+    /// <summary>Escapes untrusted text like <see cref="EscapeLines"/>. Later lines are indented, so that they cannot imitate the command's own lines.</summary>
+    internal static string EscapeIndented(string text) => EscapeLines(text).Replace("\n", "\n  ", StringComparison.Ordinal);
+
     /// <summary>
     /// Escapes untrusted text so that it stays on one line and cannot control the terminal. Line breaks, other control characters, invisible characters and
     /// bidirectional overrides become escape sequences. Zero-width joiners are preserved, because some writing systems need them. Users can pass <c>--json</c>
