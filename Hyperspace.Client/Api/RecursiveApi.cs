@@ -171,7 +171,7 @@ public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 /// </param>
 /// <param name="After">The IDs of the steps that must complete first. Steps that the input refers to are included automatically.</param>
 /// <param name="Budget">The maximum cost of the step.</param>
-/// <param name="Tries">The maximum number of workers to try before the step fails.</param>
+/// <param name="Tries">The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries.</param>
 /// <param name="Output">A JSON Schema that the step's output must match. If the output does not match, another worker is tried.</param>
 /// <param name="TimeoutMs">
 /// The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt gets half of the task's
@@ -251,7 +251,7 @@ public sealed record TaskAttempt(string? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Status">The status of the step.</param>
 /// <param name="Work">The task type or tool that the step requires, "plan" or "approval".</param>
 /// <param name="Worker">The ID of the tool that executes the step, or null until a worker is chosen.</param>
-/// <param name="Attempts">The number of workers tried.</param>
+/// <param name="Attempts">The number of attempts.</param>
 /// <param name="Cost">The cost of the step, including failed attempts.</param>
 /// <param name="Output">The output of the step.</param>
 /// <param name="Error">The error code and message, if the step failed.</param>

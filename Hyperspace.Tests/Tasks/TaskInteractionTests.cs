@@ -217,6 +217,34 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         Assert.Equal((0, "x\n"), (answered.ExitCode, answered.Output));
     }
 
+    [Fact]
+    public async Task Only_provider_is_retried_unless_tries_is_1_and_the_command_line_reports_attempts_and_how_to_resume()
+    {
+        var calls = 0;
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => Results.Conflict(Interlocked.Increment(ref calls))));
+        var tool = new
+        {
+            name = "broken",
+            description = "Always fails.",
+            inputSchema = new { type = "object" },
+            capabilities = new[] { "task.broken" },
+            provider = new { type = "http", url = site.Urls.First() },
+            price = Price,
+        };
+        await peers.Worker.CallAsync("tool.register", tool);
+        await peers.DiscoverAsync("broken");
+        await RunAsync("""{"id":"a","tool":"broken","input":{},"tries":1}""");
+        Assert.Equal(1, calls);
+        var taskId = Text((await RunAsync("""{"id":"a","tool":"broken","input":{}}"""))["taskId"]);
+        Assert.Equal(4, calls);
+
+        var failed = await Cli.RunAsync(null, "task", "get", taskId, "--data", peers.CallerData);
+        Assert.Contains("Step 'a' failed after 3 attempts.", failed.Errors, StringComparison.Ordinal);
+        Assert.EndsWith($"hyperspace task resume {taskId}", failed.Errors.Trim(), StringComparison.Ordinal);
+        var resumed = await Cli.RunAsync(null, "task", "resume", taskId, "--budget", "0.001", "--data", peers.CallerData);
+        Assert.EndsWith("--budget AMOUNT", resumed.Errors.Trim(), StringComparison.Ordinal);
+    }
+
     private static string Text(JsonNode? node) => node?.GetValue<string>() ?? "";
 
     private static decimal Spent(JsonNode task) => task["spent"]!.GetValue<decimal>();

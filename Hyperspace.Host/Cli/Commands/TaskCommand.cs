@@ -242,7 +242,7 @@ internal static class TaskCommand
                 step!["error"] = CliErrorTranslator.Translate(parsed, step["error"]!.GetValue<string>());
             }
 
-            Print.Table(steps, ["id", "status", "work", "worker", "cost", "error"]);
+            Print.Table(steps, ["id", "status", "work", "worker", "attempts", "cost", "error"]);
             Console.Out.WriteLine();
         }
 
@@ -267,10 +267,32 @@ internal static class TaskCommand
             $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC "
                 + $"spent{(error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, error)}")}"
         );
+        if (status == "failed")
+        {
+            PrintFailureAdvice(task, steps, error ?? "");
+        }
+
         if (task["sharedWith"]?.GetValue<string>() is { } audience and not "private")
         {
             var results = task["sharedResults"]!.GetValue<bool>() ? "with" : "without";
             Console.Error.WriteLine($"The run was shared with '{Print.EscapeLine(audience)}', {results} results.");
+        }
+    }
+
+    private static void PrintFailureAdvice(JsonNode task, JsonArray steps, string error)
+    {
+        foreach (var step in steps.Where(step => (string?)step!["status"] == "failed" && (int)step["attempts"]! > 1))
+        {
+            Console.Error.WriteLine(
+                $"Step '{Print.EscapeLine($"{step!["id"]}")}' failed after {step["attempts"]} attempts. To turn off retries, set \"tries\": 1 in a plan's step."
+            );
+        }
+
+        // A task without a plan has no completed steps to keep, and a denial is final.
+        if (steps.Any(step => (string?)step!["id"] != "task") && !error.Contains(ErrorCodes.OperationDenied, StringComparison.Ordinal))
+        {
+            var budget = error.Contains(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) ? " --budget AMOUNT" : "";
+            Console.Error.WriteLine($"To continue without repeating completed steps, run: hyperspace task resume {task["taskId"]}{budget}");
         }
     }
 

@@ -89,7 +89,7 @@ class TaskStep(Record):
     budget: Optional[Union[float, str]]
     """The maximum cost of the step."""
     tries: Optional[int]
-    """The maximum number of workers to try before the step fails."""
+    """The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries."""
     output: Optional[Dict[str, Any]]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
     timeout_ms: Optional[int]
@@ -1724,7 +1724,7 @@ class TaskStepResult(Record):
     worker: Optional[str]
     """The ID of the tool that executes the step, or null until a worker is chosen."""
     attempts: int
-    """The number of workers tried."""
+    """The number of attempts."""
     cost: float
     """The cost of the step, including failed attempts."""
     output: Any
@@ -1910,7 +1910,7 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     budget: Amount
     """The maximum cost of the step."""
     tries: int
-    """The maximum number of workers to try before the step fails."""
+    """The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries."""
     output: Mapping[str, Any]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
     timeoutMs: int

@@ -1547,7 +1547,7 @@ export interface TaskStep {
   after?: string[] | null | undefined
   /** The maximum cost of the step. */
   budget?: number | string | null | undefined
-  /** The maximum number of workers to try before the step fails. */
+  /** The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries. */
   tries?: number | null | undefined
   /** A JSON Schema that the step's output must match. If the output does not match, another worker is tried. */
   output?: Record<string, unknown> | null | undefined
@@ -3061,7 +3061,7 @@ export interface TaskStepResult {
   work: string
   /** The ID of the tool that executes the step, or null until a worker is chosen. */
   worker: string | null
-  /** The number of workers tried. */
+  /** The number of attempts. */
   attempts: number
   /** The cost of the step, including failed attempts. */
   cost: number
