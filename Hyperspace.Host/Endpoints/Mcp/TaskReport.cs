@@ -38,7 +38,8 @@ internal static class TaskReport
         [
             question is null ? null
             : question.Approval ? DescribeApproval(task, question)
-            : $"The task is waiting for an answer to this question. Call delegate with {id} and the answer as \"task\". Ask the user if you do not know it.",
+            : $"The task is waiting for an answer to this question. Call delegate with {id} and the answer as \"task\". Ask the user if you do not know it. "
+                + "The agent may charge for each answer.",
             task.Error?.StartsWith(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) == true ? "To allow a higher cost, pass max_cost." : null,
             task.Steps.Any(step => step.Worker is not null) ? DescribeSharing(task, directory) : null,
         ];
@@ -81,6 +82,6 @@ internal static class TaskReport
         var run = task.SharedWith is null or PeerDirectoryExtensions.PrivateName
             ? "Nothing else was shared."
             : $"Its text and outcome were shared with '{task.SharedWith}', {(task.SharedResults ? "with" : "without")} results.";
-        return $"The task went to {string.Join(", ", workers)} and cost {task.Spent} USDC. {run}";
+        return $"The task went to {string.Join(", ", workers)} and cost {task.Spent} USDC in total. {run}";
     }
 }
