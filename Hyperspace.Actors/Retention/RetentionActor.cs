@@ -23,9 +23,9 @@ internal sealed class RetentionActor : JournaledActor
     private readonly TimeProvider _time;
     private readonly RetentionSweep _sweep;
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Queue<IActorRef> _waitingCallers = new();
     private RetentionState? _state;
     private IActorRef? _sweepCaller;
-    private IActorRef? _nextCaller;
     private long? _sweptAt;
     private long _ticks;
     private string? _error;
@@ -54,6 +54,11 @@ internal sealed class RetentionActor : JournaledActor
 
     protected override void PostStop()
     {
+        while (_waitingCallers.TryDequeue(out var caller))
+        {
+            caller.Tell(WriteFailedReply);
+        }
+
         _stopping.Cancel();
         _stopping.Dispose();
         base.PostStop();
@@ -63,7 +68,11 @@ internal sealed class RetentionActor : JournaledActor
     {
         if (_sweepCaller is not null)
         {
-            _nextCaller = caller.IsNobody() ? _nextCaller : caller;
+            if (!caller.IsNobody())
+            {
+                _waitingCallers.Enqueue(caller);
+            }
+
             return;
         }
 
@@ -118,9 +127,8 @@ internal sealed class RetentionActor : JournaledActor
 
         _sweepCaller!.Tell(swept);
         (_sweepCaller, _error) = (null, swept.Error);
-        if (_nextCaller is { } next)
+        if (_waitingCallers.TryDequeue(out var next))
         {
-            _nextCaller = null;
             Begin(next);
         }
     }

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Retention;
 using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -60,6 +61,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a charge"] = n => AskAsync<ActorKeys.Charges>(Charge(n)),
             ["a payer of charges"] = n => AskAsync<ActorKeys.ChargedPayers>(new ChargedPayerCommands.Add(new PayerKey($"payer-{n}"))),
             ["a paid fetch"] = n => AskAsync<ActorKeys.Fetches>(new PersistFetchEvent(Authorized(n))),
+            ["a retention sweep"] = _ => AskAsync<RetentionActor>(new RetentionActor.Sweep()),
             ["a transaction"] = n =>
                 AskAsync<ActorKeys.Chain>(new ChainCommands.Submit($"intent-{n}", options.Chains[0].ChainId, "0x" + new string('1', 40), "0x")),
         };
