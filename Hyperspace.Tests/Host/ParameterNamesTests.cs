@@ -10,13 +10,14 @@ namespace Hyperspace.Tests.Host;
 /// </summary>
 public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
-    // Longer than any string that a method accepts, but within the request size limit.
+    // Longer than any string that a method accepts, except a task's output, but within the request size limit.
     private static readonly string TooLong = new('x', (1024 * 1024) + 1);
 
     [Fact]
     public async Task Invalid_value_is_rejected_with_the_parameter_name()
     {
-        foreach (var (method, path, member) in AllMembers())
+        // Any JSON that fits into a request is a valid task output.
+        foreach (var (method, path, member) in AllMembers().Where(place => (place.Method.Name, place.Member.Name) != ("recursive.complete", "output")))
         {
             var wrong = member.Type == typeof(JsonElement) && !member.IsObject ? JsonValue.Create(TooLong) : JsonNode.Parse("[[0]]")!;
             var error = await ErrorAsync(method, path, member.Name, wrong);
@@ -143,6 +144,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             _ when member.Type == typeof(DateTimeOffset) => "2999-12-31T23:59:59Z",
             _ when member.Type == typeof(JsonElement) || member.Type == typeof(IReadOnlyDictionary<string, string>) => new JsonObject(),
             _ when member.Type == typeof(IReadOnlyList<string>) => new JsonArray("x"),
+            _ when member.Type == typeof(IReadOnlyList<JsonElement>) => new JsonArray(new JsonObject()),
             _ => 1,
         };
 

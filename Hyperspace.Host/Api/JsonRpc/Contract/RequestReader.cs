@@ -132,6 +132,11 @@ internal static class RequestReader
         foreach (var element in value.EnumerateArray())
         {
             var at = $"{path}[{i}]";
+            if (item == typeof(JsonElement) && element.ValueKind != JsonValueKind.Object)
+            {
+                throw JsonRpcException.BadParams($"'{at}' must be an object.");
+            }
+
             items.SetValue(
                 item == typeof(string) ? ReadString(member, element, at, member.MaxItemLength ?? DefaultMaxItemText) : ReadValue(member, item, element, at),
                 i++
