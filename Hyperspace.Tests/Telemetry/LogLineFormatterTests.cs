@@ -90,6 +90,7 @@ public class LogLineFormatterTests
                         "Hyperspace.Actors.Models",
                         "Hyperspace.Actors.PeerExtensions",
                         "Hyperspace.Actors.Persistence",
+                        "Hyperspace.Actors.Retention",
                         "Hyperspace.Actors.Telemetry",
                     ]
             )
