@@ -47,4 +47,14 @@ internal sealed record EscrowChannel(
     UInt128 Settled,
     ulong CloseRequestedAt,
     bool Finalized
-);
+)
+{
+    /// <summary>The time from which the payer can withdraw, in Unix seconds, or 0 if the payer has not requested a close.</summary>
+    public ulong WithdrawableAt { get; init; }
+
+    /// <summary>The number of the block at which the state was read.</summary>
+    public ulong BlockNumber { get; init; }
+
+    /// <summary>The timestamp of the block at which the state was read, in Unix seconds. Compare deadlines with this value, not with the local clock.</summary>
+    public ulong BlockTime { get; init; }
+}

@@ -27,6 +27,21 @@ public sealed record ChainOptions
     /// </summary>
     public ReadOnlyMemory<byte>? LegacyEscrow { get; init; }
 
+    /// <summary>Whether to use the standard x402 <c>batch-settlement</c> escrow, provided that the chain has that contract. Default: false.</summary>
+    public bool UsesBatchEscrow { get; init; }
+
+    /// <summary>
+    /// The base URL of an x402 facilitator that submits transactions and pays their gas, or null to use no facilitator. The URL may contain an API key, so it
+    /// never appears in logs or responses.
+    /// </summary>
+    public Uri? FacilitatorUrl { get; init; }
+
+    /// <summary>The 20-byte address that receives this peer's earnings, or null to receive them in the peer's wallet.</summary>
+    public ReadOnlyMemory<byte>? PayoutAddress { get; init; }
+
+    /// <summary>The time for which a payer must wait to withdraw a deposit without this peer's consent. Default: 7 days.</summary>
+    public TimeSpan WithdrawDelay { get; init; } = TimeSpan.FromDays(7);
+
     /// <summary>The number of blocks that must follow a transaction's block before the transaction is considered final.</summary>
     public int Confirmations { get; init; } = 2;
 

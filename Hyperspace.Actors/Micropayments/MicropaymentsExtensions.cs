@@ -82,7 +82,7 @@ public static class MicropaymentsExtensions
                     var payer = new PayerContext(
                         resolver.GetService<PeerIdentity>(),
                         new PayeeClient(createCall(system, resolver), timeouts.CallTimeout),
-                        new EscrowTransactions(registry, resolver.GetService<IChains>(), resolver.GetService<PeerIdentity>().Wallet),
+                        new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), resolver.GetService<PeerIdentity>().Wallet),
                         resolver.GetService<PeerOptions>().ChannelDepositMicro,
                         resolver.GetService<PeerOptions>().VoucherWindow,
                         resolver.GetService<TimeProvider>(),
@@ -103,7 +103,7 @@ public static class MicropaymentsExtensions
                         new(identity.PeerId.ToString()),
                         AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
                         resolver.GetService<IChains>(),
-                        new EscrowTransactions(registry, resolver.GetService<IChains>(), identity.Wallet),
+                        new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), identity.Wallet),
                         resolver.GetService<DailyQuotas>()
                     );
                     return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));

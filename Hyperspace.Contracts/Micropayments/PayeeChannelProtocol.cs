@@ -176,6 +176,9 @@ public enum ChannelDomain
 
     /// <summary>The EIP-712 domain name <c>Tempo Stream Channel</c>, which the mppx library uses for <c>sessionLegacy</c> channels.</summary>
     Legacy,
+
+    /// <summary>The EIP-712 domain name <c>x402 Batch Settlement</c>, as defined by the x402 <c>batch-settlement</c> scheme.</summary>
+    Batch,
 }
 
 /// <summary>The lifecycle phase of a channel.</summary>

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// Computes and converts channel IDs. An ID is keccak256(abi.encode(payer, payee, token, salt, authorizedSigner, escrow, chainId)), as defined by
-/// draft-evm-session.
+/// draft-evm-session. In the batch domain, an ID is the EIP-712 hash of x402's <c>ChannelConfig</c>.
 /// </summary>
 internal static class ChannelIds
 {
@@ -17,6 +17,10 @@ internal static class ChannelIds
 
     // The rest of the salt is a hash, long enough that finding one salt that matches two channel keys is infeasible.
     private const int SaltRandomSize = 12;
+
+    private static readonly byte[] ConfigTypeHash = Keccak256.Hash(
+        "ChannelConfig(address payer,address payerAuthorizer,address receiver,address receiverAuthorizer,address token,uint40 withdrawDelay,bytes32 salt)"u8
+    );
 
     /// <summary>Computes the ID of the channel with the specified terms. Validate the terms with <see cref="AreWellFormed"/> first.</summary>
     public static byte[] Compute(ChannelTerms terms)
@@ -29,6 +33,12 @@ internal static class ChannelIds
     /// <summary>Computes a channel ID like <see cref="Compute"/> and writes it to a 32-byte buffer.</summary>
     public static void Write(ChannelTerms terms, Span<byte> id)
     {
+        if (terms.Domain == (uint)ChannelDomain.Batch)
+        {
+            WriteBatch(terms, id);
+            return;
+        }
+
         Span<byte> encoded = stackalloc byte[7 * 32];
         encoded.Clear();
         WriteAddress(terms.Payer.Span, encoded);
@@ -68,6 +78,11 @@ internal static class ChannelIds
     public static bool AreWellFormed(ChannelTerms terms) =>
         terms.Salt.Length == 32
         && Enum.IsDefined((ChannelDomain)terms.Domain)
+        && (
+            terms.Domain == (uint)ChannelDomain.Batch
+                ? terms.Receiver.Length == Secp256k1.AddressSize
+                : terms is { Receiver.IsEmpty: true, WithdrawDelaySeconds: 0 }
+        )
         && ((Google.Protobuf.ByteString[])[terms.Payer, terms.Payee, terms.Token, terms.AuthorizedSigner, terms.Escrow]).All(a =>
             a.Length == Secp256k1.AddressSize
         );
@@ -90,6 +105,21 @@ internal static class ChannelIds
     /// </summary>
     public static ReadOnlySpan<byte> GetSigner(ChannelTerms terms) =>
         terms.AuthorizedSigner.Span.ContainsAnyExcept((byte)0) ? terms.AuthorizedSigner.Span : terms.Payer.Span;
+
+    private static void WriteBatch(ChannelTerms terms, Span<byte> id)
+    {
+        Span<byte> encoded = stackalloc byte[8 * 32];
+        encoded.Clear();
+        ConfigTypeHash.CopyTo(encoded);
+        WriteAddress(terms.Payer.Span, encoded[32..]);
+        WriteAddress(terms.AuthorizedSigner.Span, encoded[64..]);
+        WriteAddress(terms.Receiver.Span, encoded[96..]);
+        WriteAddress(terms.Payee.Span, encoded[128..]);
+        WriteAddress(terms.Token.Span, encoded[160..]);
+        BinaryPrimitives.WriteUInt32BigEndian(encoded[220..], terms.WithdrawDelaySeconds);
+        terms.Salt.Span.CopyTo(encoded[224..]);
+        TypedData.WriteDigest(VoucherDomain.FromTerms(terms).Separator, encoded, id);
+    }
 
     private static void WriteAddress(ReadOnlySpan<byte> address, Span<byte> word) => address.CopyTo(word[12..]);
 }

@@ -196,12 +196,15 @@ internal sealed partial class PayeeChannelActor
         }
     }
 
-    private async Task<CloseTransactionEnded> CloseAsync(ChannelTerms terms, PayeeChannelState state) =>
-        new CloseTransactionEnded(
-            await _payee
-                .Escrow.CloseAsync(ChannelIds.ToBytes(state.ChannelId), terms, state.FinalMicro, state.FinalSignature.Memory, state.ClosingAttempts)
-                .ConfigureAwait(false)
-        );
+    private async Task<CloseTransactionEnded> CloseAsync(ChannelTerms terms, PayeeChannelState state)
+    {
+        var voucher = new Voucher { CumulativeMicro = state.FinalMicro, Signature = state.FinalSignature };
+        var claim = new EscrowClaim(new EscrowTarget(state.ChannelId, terms), voucher, state.FinalMicro);
+        var result = _payee.Escrows.Find(terms) is { } escrow
+            ? await escrow.CloseAsync(claim, state.ClosingAttempts).ConfigureAwait(false)
+            : Escrows.NotConfigured(terms);
+        return new CloseTransactionEnded(result.Refusal);
+    }
 
     private void OnCloseTransaction(CloseTransactionEnded ended)
     {
@@ -210,7 +213,7 @@ internal sealed partial class PayeeChannelActor
         {
             ReadEscrow(new PayeeChannelCommands.Refresh(State.ChannelId), State.Terms);
         }
-        else if (EscrowTransactions.IsFinal(ended.Refusal))
+        else if (ended.Refusal.Code == ErrorCodes.ChannelRefused)
         {
             // The payer may have withdrawn in the meantime. Reading the escrow detects that case.
             Commit(

@@ -16,9 +16,9 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="Self">This peer's ID, which is also authorized to close a channel.</param>
 /// <param name="Terms">The payment terms that this peer accepts, in order of preference.</param>
 /// <param name="Chains">The configured chains, or null if there are none.</param>
-/// <param name="Escrow">The service that closes channels on chain.</param>
+/// <param name="Escrows">The escrows that hold the deposits of funded channels.</param>
 /// <param name="Quotas">The daily quotas, which limit the credit of strangers.</param>
-internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, EscrowTransactions Escrow, DailyQuotas Quotas)
+internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, IEscrows Escrows, DailyQuotas Quotas)
 {
     /// <summary>Returns this peer's payment terms that match a channel's token, escrow and chain. Returns the preferred terms if none match.</summary>
     public PaymentTerms GetMatchingTerms(ChannelTerms terms) =>

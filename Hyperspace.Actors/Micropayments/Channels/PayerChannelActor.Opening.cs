@@ -150,9 +150,9 @@ internal sealed partial class PayerChannelActor
             return unlisted;
         }
 
-        if (funded && await _payer.Escrow.OpenAsync(terms).ConfigureAwait(false) is { } unfunded)
+        if (funded && await DepositAsync(terms, key.PayeePeerId, 0, terms.DepositMicro).ConfigureAwait(false) is { Refusal: { } unfunded } result)
         {
-            return new OpenFailed(unfunded, IsRefusedByPayee: false, IsUnfunded: EscrowTransactions.IsFinal(unfunded));
+            return new OpenFailed(unfunded, IsRefusedByPayee: false, IsUnfunded: result.IsFailed);
         }
 
         ChannelFaults.Hit(ChannelFaults.PayerFunded);
@@ -169,6 +169,10 @@ internal sealed partial class PayerChannelActor
             ),
         };
     }
+
+    private Task<EscrowResult> DepositAsync(ChannelTerms terms, string payee, ulong depositMicro, ulong newDepositMicro) =>
+        _payer.Escrows.Find(terms)?.DepositAsync(EscrowTarget.FromTerms(terms, payee), depositMicro, newDepositMicro, NativeEscrow.NoExpiry)
+        ?? Task.FromResult(Escrows.NotConfigured(terms));
 
     private void OnOpenFailed(OpenFailed failed)
     {

@@ -81,7 +81,9 @@ internal sealed partial class PayerChannelActor
                 continue;
             }
 
-            var (escrowChannel, readError) = await _payer.Escrow.ReadAsync(channel.Terms, deadline.Token).ConfigureAwait(false);
+            var (escrowChannel, readError) = _payer.Escrows.Find(channel.Terms) is { } escrow
+                ? await escrow.ReadAsync(EscrowTarget.FromTerms(channel.Terms), deadline.Token).ConfigureAwait(false)
+                : default;
             if (readError is not null && state.IsEarlier(channel))
             {
                 // The channel is checked again after the next restart.

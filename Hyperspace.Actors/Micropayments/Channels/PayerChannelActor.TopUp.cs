@@ -54,9 +54,9 @@ internal sealed partial class PayerChannelActor
 
     private async Task<TopUpReplied> CallTopUpAsync(string payee, ChannelTerms terms, PayerChannelState state)
     {
-        if (state.Funded && await _payer.Escrow.TopUpAsync(terms, state.DepositMicro, state.ToppingUpMicro).ConfigureAwait(false) is { } refusal)
+        if (state.Funded && await DepositAsync(terms, payee, state.DepositMicro, state.ToppingUpMicro).ConfigureAwait(false) is { Refusal: { } refusal } result)
         {
-            return EscrowTransactions.IsFinal(refusal)
+            return result.IsFailed
                 ? new TopUpReplied(new ChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message }, null)
                 : new TopUpReplied(null, refusal.Message);
         }

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The dependencies that all payer channel actors of a peer share.</summary>
 /// <param name="Identity">The identity whose wallet signs vouchers.</param>
 /// <param name="Payees">The client for calls to payees.</param>
-/// <param name="Escrow">The service that funds channels on chain.</param>
+/// <param name="Escrows">The escrows that hold the deposits of funded channels.</param>
 /// <param name="DepositMicro">The deposit to propose for a new channel, in micro-units.</param>
 /// <param name="Window">The maximum number of in-flight vouchers per channel.</param>
 /// <param name="Time">The time provider.</param>
@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed record PayerContext(
     PeerIdentity Identity,
     PayeeClient Payees,
-    EscrowTransactions Escrow,
+    IEscrows Escrows,
     ulong DepositMicro,
     int Window,
     TimeProvider Time,

@@ -10,9 +10,10 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// The EIP-712 domain of a channel's vouchers: <c>{name, version "1", chainId, verifyingContract}</c>. The signed struct is <c>Voucher(bytes32
-/// channelId,uint128 cumulativeAmount)</c>, as defined by draft-evm-session.
+/// channelId,uint128 cumulativeAmount)</c>, as defined by draft-evm-session. In the <see cref="Batch"/> domain, the amount is named
+/// <c>maxClaimableAmount</c>.
 /// </summary>
-/// <param name="name">The domain name: <see cref="Native"/> or <see cref="TempoStream"/>.</param>
+/// <param name="name">The domain name: <see cref="Native"/>, <see cref="TempoStream"/> or <see cref="Batch"/>.</param>
 /// <param name="chainId">The EIP-155 chain ID.</param>
 /// <param name="escrow">The 20-byte address of the escrow contract that holds the deposit.</param>
 internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byte> escrow)
@@ -23,14 +24,22 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
     /// <summary>The EIP-712 domain name that the mppx library uses in its <c>sessionLegacy</c> payment method.</summary>
     public const string TempoStream = "Tempo Stream Channel";
 
+    /// <summary>The EIP-712 domain name of the x402 <c>batch-settlement</c> escrow.</summary>
+    public const string Batch = "x402 Batch Settlement";
+
     private const int Word = 32;
 
     // Payers choose the escrow address, so the cache must be bounded.
     private const int MaxCachedDomains = 256;
     private static readonly byte[] TypeHash = Keccak256.Hash("Voucher(bytes32 channelId,uint128 cumulativeAmount)"u8);
+    private static readonly byte[] BatchTypeHash = Keccak256.Hash("Voucher(bytes32 channelId,uint128 maxClaimableAmount)"u8);
     private static readonly ConcurrentDictionary<Key, VoucherDomain> Cache = new();
 
     private readonly byte[] _separator = new TypedDataDomain(name, "1", chainId, escrow.ToArray()).ComputeSeparator();
+    private readonly byte[] _typeHash = name == Batch ? BatchTypeHash : TypeHash;
+
+    /// <summary>The 32-byte domain separator.</summary>
+    public ReadOnlySpan<byte> Separator => _separator;
 
     /// <summary>Returns the EIP-712 signing domain for a channel's vouchers.</summary>
     public static VoucherDomain FromTerms(ChannelTerms terms)
@@ -65,7 +74,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
     {
         Span<byte> encoded = stackalloc byte[3 * Word];
         encoded.Clear();
-        TypeHash.CopyTo(encoded);
+        _typeHash.CopyTo(encoded);
         channelId.CopyTo(encoded[Word..(2 * Word)]);
         BinaryPrimitives.WriteUInt128BigEndian(encoded[((3 * Word) - 16)..], cumulative);
         TypedData.WriteDigest(_separator, encoded, digest);
@@ -76,7 +85,12 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         {
             ChannelDomain.Native => Native,
             ChannelDomain.Legacy => TempoStream,
-            _ => throw new ArgumentOutOfRangeException(nameof(domain), domain, "Invalid EIP-712 domain for a payment channel: expected native or legacy."),
+            ChannelDomain.Batch => Batch,
+            _ => throw new ArgumentOutOfRangeException(
+                nameof(domain),
+                domain,
+                "Invalid EIP-712 domain for a payment channel: expected native, legacy or batch."
+            ),
         };
 
     private readonly record struct Key(string Name, ulong ChainId, UInt128 EscrowHigh, uint EscrowLow);
