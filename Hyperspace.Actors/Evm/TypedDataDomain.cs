@@ -16,10 +16,21 @@ internal sealed record TypedDataDomain(
     byte[]? Salt = null
 )
 {
-    private const string TypeName = "EIP712Domain";
+    /// <summary>The name of a domain's struct type.</summary>
+    public const string TypeName = "EIP712Domain";
 
     /// <summary>Computes the domain separator, which is the hashStruct of the domain.</summary>
     public byte[] ComputeSeparator()
+    {
+        var given = Members().ToList();
+        return new TypedData(new Dictionary<string, IReadOnlyList<TypedDataField>> { [TypeName] = [.. given.Select(m => m.Field)] }).HashStruct(
+            TypeName,
+            given.ToDictionary(m => m.Field.Name, m => m.Value)
+        );
+    }
+
+    /// <summary>Returns the non-null members in the order that EIP-712 defines.</summary>
+    public IEnumerable<(TypedDataField Field, object Value)> Members()
     {
         var members = ((TypedDataField Field, object? Value)[])
             [
@@ -29,10 +40,6 @@ internal sealed record TypedDataDomain(
                 (new TypedDataField("verifyingContract", "address"), VerifyingContract),
                 (new TypedDataField("salt", "bytes32"), Salt),
             ];
-        var given = members.Where(m => m.Value is not null).ToList();
-        return new TypedData(new Dictionary<string, IReadOnlyList<TypedDataField>> { [TypeName] = [.. given.Select(m => m.Field)] }).HashStruct(
-            TypeName,
-            given.ToDictionary(m => m.Field.Name, m => m.Value!)
-        );
+        return members.Where(m => m.Value is not null).Select(m => (m.Field, m.Value!));
     }
 }
