@@ -104,7 +104,24 @@ public sealed record LedgerBalances(IReadOnlyList<LedgerBalance> Balances, strin
 /// <param name="Memo">A description of the transaction.</param>
 /// <param name="Amount">The amount: positive for a debit, negative for a credit.</param>
 /// <param name="Balance">The account balance after this line.</param>
-public sealed record LedgerLine(long Cursor, string EntryId, DateTimeOffset Time, string Kind, string Memo, LedgerAmount Amount, LedgerAmount Balance);
+/// <param name="Account">The account name.</param>
+/// <param name="Transaction">The transaction that moved the money, or null if there is none or its hash is unknown.</param>
+public sealed record LedgerLine(
+    long Cursor,
+    string EntryId,
+    DateTimeOffset Time,
+    string Kind,
+    string Memo,
+    LedgerAmount Amount,
+    LedgerAmount Balance,
+    string Account,
+    LedgerTransaction? Transaction
+);
+
+/// <summary>The blockchain transaction that a ledger entry records.</summary>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Hash">The transaction hash: <c>0x</c> followed by 64 hex digits.</param>
+public sealed record LedgerTransaction(ulong ChainId, string Hash);
 
 /// <summary>A page of an account statement.</summary>
 /// <param name="Account">The account name.</param>

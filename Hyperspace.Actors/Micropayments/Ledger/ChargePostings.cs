@@ -54,7 +54,7 @@ internal static class ChargePostings
                         Account.Peer(book.Payer.Value)
                     )
                 )
-            ),
+            ).WithTransaction(book.ChainId, e.TransactionHash),
             _ => null,
         };
 

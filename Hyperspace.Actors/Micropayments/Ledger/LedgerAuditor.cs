@@ -31,7 +31,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
     // Every table derived from the journal: its columns (key columns first), the number of key columns, and its account column.
     private static readonly (string Table, string Columns, int Key, string? Account)[] Tables =
     [
-        ("entries", "number, persistence_id, sequence_nr, part, time_ms, memo", 1, null),
+        ("entries", "number, persistence_id, sequence_nr, part, time_ms, memo, chain_id, transaction_hash", 1, null),
         ("lines", "id, kind, account, currency, amount, balance", 1, "account"),
         ("balances", "account, currency, debits, credits", 2, "account"),
         ("books", "id, sequence_nr, book", 1, null),

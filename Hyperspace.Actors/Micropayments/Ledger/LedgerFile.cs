@@ -26,7 +26,7 @@ internal sealed class LedgerFile : IDisposable
     public const string FileName = "ledger.db";
 
     // Increment when the tables or the meaning of an entry change.
-    private const int Version = 3;
+    private const int Version = 4;
 
     // Also changes when a new event type is added, so that the ledger is rebuilt with the events that an older version skipped.
     private static readonly long SchemaHash =
@@ -51,7 +51,7 @@ internal sealed class LedgerFile : IDisposable
         INSERT INTO position VALUES (1, 0, '', 0, 0, 0, 0);
         CREATE TABLE entries (
           number INTEGER PRIMARY KEY, persistence_id TEXT NOT NULL, sequence_nr INTEGER NOT NULL, part INTEGER NOT NULL, time_ms INTEGER NOT NULL,
-          memo TEXT NOT NULL);
+          memo TEXT NOT NULL, chain_id TEXT, transaction_hash TEXT);
         CREATE TABLE lines (
           id INTEGER PRIMARY KEY, kind INTEGER NOT NULL, account TEXT NOT NULL, currency TEXT NOT NULL, amount TEXT NOT NULL, balance TEXT NOT NULL);
         CREATE INDEX lines_by_account ON lines (account, id);

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -188,7 +189,7 @@ internal sealed class LedgerPage(LedgerFile file)
 
         if (posting.Entry is { } entry)
         {
-            Write(row, part, entry);
+            Write(row, part, entry, posting.Transaction);
             new IncomeTable(file).Add(row.Time, posting, entry);
         }
 
@@ -266,16 +267,18 @@ internal sealed class LedgerPage(LedgerFile file)
     /// <summary>Formats an amount for storage and for responses.</summary>
     public static string FormatAmount(Int128 number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private void Write(JournalRow row, int part, Entry entry)
+    private void Write(JournalRow row, int part, Entry entry, LedgerTransaction? transaction)
     {
         file.Prepared.Execute(
-            "INSERT INTO entries VALUES ($0, $1, $2, $3, $4, $5)",
+            "INSERT INTO entries VALUES ($0, $1, $2, $3, $4, $5, $6, $7)",
             GetFirstEntryNumber(row.Ordering) + part,
             row.PersistenceId,
             row.SequenceNr,
             part,
             row.Time.ToUnixTimeMilliseconds(),
-            entry.Memo
+            entry.Memo,
+            transaction?.ChainId.ToString(CultureInfo.InvariantCulture),
+            transaction?.Hash
         );
         for (var i = 0; i < entry.Lines.Count; i++)
         {

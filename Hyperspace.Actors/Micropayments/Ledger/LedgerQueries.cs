@@ -61,35 +61,13 @@ internal sealed class LedgerQueries(LedgerFile file)
     /// <summary>Returns an account's lines after the specified cursor.</summary>
     public LedgerStatement GetStatement(string account, string? currency, long after, int limit)
     {
-        using var command = file.CreateCommand(
-            $"""
-            SELECT l.id, e.persistence_id, e.sequence_nr, e.time_ms, l.kind, e.memo, l.amount, l.balance, l.currency, e.part
-            FROM lines l JOIN entries e ON e.number = l.id / {Entry.MaxLines.ToString(CultureInfo.InvariantCulture)}
-            WHERE l.account = $account AND l.id > $after AND ($currency = '' OR l.currency = $currency) ORDER BY l.id LIMIT $limit
-            """,
+        var lines = ReadLines(
+            "l.account = $account AND ($currency = '' OR l.currency = $currency)",
+            after,
+            limit,
             ("$account", account),
-            ("$after", after),
-            ("$currency", currency ?? ""),
-            ("$limit", limit)
+            ("$currency", currency ?? "")
         );
-        using var reader = command.ExecuteReader();
-        var lines = new List<LedgerLine>();
-        while (reader.Read())
-        {
-            var code = reader.GetString(8);
-            lines.Add(
-                new LedgerLine(
-                    reader.GetInt64(0),
-                    FormatEntryId(reader.GetString(1), reader.GetInt64(2), reader.GetInt64(9)),
-                    DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64(3)),
-                    ((LineKind)reader.GetInt32(4)).ToString().ToLowerInvariant(),
-                    reader.GetString(5),
-                    new LedgerAmount(reader.GetString(6), code),
-                    new LedgerAmount(reader.GetString(7), code)
-                )
-            );
-        }
-
         return new LedgerStatement(account, lines, lines.Count < limit ? 0 : lines[^1].Cursor);
     }
 
@@ -201,6 +179,40 @@ internal sealed class LedgerQueries(LedgerFile file)
                 Add(before);
             }
         }
+    }
+
+    private List<LedgerLine> ReadLines(string condition, long after, int limit, params ReadOnlySpan<(string Name, object Value)> parameters)
+    {
+        using var command = file.CreateCommand(
+            $"""
+            SELECT l.id, e.persistence_id, e.sequence_nr, e.time_ms, l.kind, e.memo, l.amount, l.balance, l.currency, e.part, l.account, e.chain_id,
+              e.transaction_hash
+            FROM lines l JOIN entries e ON e.number = l.id / {Entry.MaxLines.ToString(CultureInfo.InvariantCulture)}
+            WHERE l.id > $after AND {condition} ORDER BY l.id LIMIT $limit
+            """,
+            [("$after", after), ("$limit", limit), .. parameters]
+        );
+        using var reader = command.ExecuteReader();
+        var lines = new List<LedgerLine>();
+        while (reader.Read())
+        {
+            var code = reader.GetString(8);
+            lines.Add(
+                new LedgerLine(
+                    reader.GetInt64(0),
+                    FormatEntryId(reader.GetString(1), reader.GetInt64(2), reader.GetInt64(9)),
+                    DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64(3)),
+                    ((LineKind)reader.GetInt32(4)).ToString().ToLowerInvariant(),
+                    reader.GetString(5),
+                    new LedgerAmount(reader.GetString(6), code),
+                    new LedgerAmount(reader.GetString(7), code),
+                    reader.GetString(10),
+                    reader.IsDBNull(12) ? null : new LedgerTransaction(ulong.Parse(reader.GetString(11), CultureInfo.InvariantCulture), reader.GetString(12))
+                )
+            );
+        }
+
+        return lines;
     }
 
     private static string FormatEntryId(string persistenceId, long sequenceNr, long part) =>

@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Numerics;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Bridge;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -19,6 +21,13 @@ internal sealed record Posting(Book? Book, Entry? Entry = null, PayerBook? Close
 
     /// <summary>The change in the number of calls that this peer has sold. The value is negative for a refund.</summary>
     public int Calls { get; init; }
+
+    /// <summary>The transaction that moved the entry's money, or null if there is none or its hash is unknown.</summary>
+    public LedgerTransaction? Transaction { get; init; }
+
+    /// <summary>Returns the posting with the transaction that moved its money. A null or empty hash leaves the posting unchanged.</summary>
+    public Posting WithTransaction(ulong chainId, string? hash) =>
+        string.IsNullOrEmpty(hash) ? this : this with { Transaction = new LedgerTransaction(chainId, hash) };
 }
 
 /// <summary>
@@ -93,7 +102,7 @@ internal static class Postings
             ChainEvents.Executed e when e.FeeWei <= (BigInteger)Int128.MaxValue => new Posting(
                 null,
                 Entry.Create(e.IntentId, Entry.Transfer(LineKind.Fee, Entry.Wei, (Int128)e.FeeWei, Account.Gas(intent.ChainId), Account.Wallet(intent.ChainId)))
-            ),
+            ).WithTransaction(intent.ChainId, Hex.Encode(e.Hash.Span)),
             ChainEvents.Rejected => Empty,
             _ => null,
         };
