@@ -34,6 +34,9 @@ public static class ActorKeys
     /// </summary>
     public sealed class Transfers;
 
+    /// <summary>The actor that sends tokens from this peer's wallet (<c>TokenTransferCommands</c>).</summary>
+    public sealed class TokenTransfers;
+
     /// <summary>The double-entry ledger (<c>LedgerCommands</c>).</summary>
     public sealed class Ledger;
 
