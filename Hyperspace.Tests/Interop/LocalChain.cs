@@ -17,7 +17,7 @@ namespace Hyperspace.Tests.Interop;
 /// A private anvil chain with the test token and both escrows from <c>contracts/</c>, deployed by our own client. The contract addresses are the same for every
 /// chain id. Disposing the chain kills its anvil process.
 /// </summary>
-internal sealed class LocalChain : IAsyncDisposable
+internal sealed partial class LocalChain : IAsyncDisposable
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan ReceiptTimeout = TimeSpan.FromSeconds(20);
@@ -25,6 +25,7 @@ internal sealed class LocalChain : IAsyncDisposable
 
     private readonly Process _anvil;
     private readonly EvmRpc _rpc;
+    private int _minters;
 
     private LocalChain(Process anvil, ChainOptions options, EvmRpc rpc)
     {
@@ -74,7 +75,9 @@ internal sealed class LocalChain : IAsyncDisposable
     /// <summary>Starts a chain, or skips the test if anvil is unavailable.</summary>
     /// <param name="chainId">The EIP-155 chain id.</param>
     /// <param name="confirmations">The number of confirmations to set in <see cref="Options"/>.</param>
-    public static async Task<LocalChain> StartAsync(ulong chainId, int confirmations = 0)
+    public static Task<LocalChain> StartAsync(ulong chainId, int confirmations = 0) => StartAsync(chainId, confirmations, chain => chain.DeployAsync());
+
+    private static async Task<LocalChain> StartAsync(ulong chainId, int confirmations, Func<LocalChain, Task> install)
     {
         var missing = await GetSkipReasonAsync();
         Skip.If(missing is not null, missing);
@@ -99,7 +102,7 @@ internal sealed class LocalChain : IAsyncDisposable
                 Confirmations = confirmations,
             };
             var chain = new LocalChain(anvil, options, new EvmRpc(options));
-            await chain.DeployAsync();
+            await install(chain);
             return chain;
         }
         catch
@@ -132,10 +135,15 @@ internal sealed class LocalChain : IAsyncDisposable
         await CallRpcAsync("anvil_setBalance", Hex.Encode(address.Span), "0x56bc75e2d63100000");
         if (tokens > 0)
         {
-            var minter = Secp256k1Wallet.FromPrivateKey(Keccak256.Hash("minter"u8));
-            await CallRpcAsync("anvil_setBalance", Hex.Encode(minter.Address.Span), "0x56bc75e2d63100000");
-            Assert.True((await SendAsync(minter, Options.Token.Address, Abi.EncodeCall("mint(address,uint256)", address.ToArray(), tokens))).Succeeded);
+            await MintAsync(address, tokens);
         }
+    }
+
+    /// <summary>Gives an account tokens but no ether. Concurrent calls are safe, because each uses its own sender.</summary>
+    public async Task MintAsync(ReadOnlyMemory<byte> address, ulong tokens)
+    {
+        var minter = await WalletAsync($"minter {Interlocked.Increment(ref _minters)}");
+        Assert.True((await SendAsync(minter, Options.Token.Address, Abi.EncodeCall("mint(address,uint256)", address.ToArray(), tokens))).Succeeded);
     }
 
     /// <summary>
@@ -208,9 +216,16 @@ internal sealed class LocalChain : IAsyncDisposable
     {
         var deployer = await WalletAsync("deployer");
         var token = await DeployAsync(deployer, "TestToken", Options.Token.Name, Options.Token.Version, "tUSD");
+        Options = Options with { Token = Options.Token with { Address = token } };
+        await DeployEscrowsAsync();
+    }
+
+    /// <summary>Deploys this project's own escrow in both domains, and adds them to <see cref="Options"/>.</summary>
+    public async Task DeployEscrowsAsync()
+    {
+        var deployer = await WalletAsync("deployer");
         Options = Options with
         {
-            Token = Options.Token with { Address = token },
             Escrow = await DeployAsync(deployer, "PaymentEscrow", VoucherDomain.Native),
             LegacyEscrow = await DeployAsync(deployer, "PaymentEscrow", VoucherDomain.TempoStream),
         };

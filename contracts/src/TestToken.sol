@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity 0.8.37;
 
-/// @title A token for tests: ERC-20 with EIP-3009 and 6 decimals, of which anybody may mint any amount.
+/// @title A token for tests: ERC-20 with EIP-3009, EIP-2612 and 6 decimals, of which anybody may mint any amount.
 contract TestToken {
     event Transfer(address indexed from, address indexed to, uint256 value);
     event Approval(address indexed owner, address indexed spender, uint256 value);
@@ -15,6 +15,7 @@ contract TestToken {
         "ReceiveWithAuthorization(address from,address to,uint256 value,uint256 validAfter,uint256 validBefore,bytes32 nonce)"
     );
     bytes32 public constant CANCEL_AUTHORIZATION_TYPEHASH = keccak256("CancelAuthorization(address authorizer,bytes32 nonce)");
+    bytes32 public constant PERMIT_TYPEHASH = keccak256("Permit(address owner,address spender,uint256 value,uint256 nonce,uint256 deadline)");
 
     bytes32 private constant DOMAIN_TYPEHASH = keccak256("EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)");
     uint256 private constant HALF_ORDER = 0x7FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF5D576E7357A4501DDFE92F46681B20A0;
@@ -29,6 +30,9 @@ contract TestToken {
 
     /// True once an authorization was used or cancelled.
     mapping(address => mapping(bytes32 => bool)) public authorizationState;
+
+    /// The next EIP-2612 nonce of each owner.
+    mapping(address => uint256) public nonces;
 
     constructor(string memory name_, string memory version_, string memory symbol_) {
         name = name_;
@@ -51,6 +55,13 @@ contract TestToken {
         allowance[msg.sender][spender] = value;
         emit Approval(msg.sender, spender, value);
         return true;
+    }
+
+    function permit(address owner, address spender, uint256 value, uint256 deadline, uint8 v, bytes32 r, bytes32 s) external {
+        require(block.timestamp <= deadline, "permit is expired");
+        requireSigned(owner, keccak256(abi.encode(PERMIT_TYPEHASH, owner, spender, value, nonces[owner]++, deadline)), v, r, s);
+        allowance[owner][spender] = value;
+        emit Approval(owner, spender, value);
     }
 
     function transferFrom(address from, address to, uint256 value) external returns (bool) {
