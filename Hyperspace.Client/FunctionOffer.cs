@@ -159,6 +159,9 @@ public sealed class FunctionOffer : IAsyncDisposable
             : (HttpStatusCode.Unauthorized, Serialize("Only the peer can call this function."));
         var bytes = Encoding.UTF8.GetBytes(body);
         response.Headers["Hyperspace-Function"] = "true";
+
+        // Under load, HttpListener on Linux drops some reused connections, and the next call on such a connection fails.
+        response.KeepAlive = false;
         (response.StatusCode, response.ContentType, response.ContentLength64) = ((int)status, $"{mediaType}; charset=utf-8", bytes.Length);
         await response.OutputStream.WriteAsync(bytes, withdrawn).ConfigureAwait(false);
     }

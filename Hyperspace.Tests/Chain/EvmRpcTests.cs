@@ -142,6 +142,8 @@ public sealed class EvmRpcTests
 
                 try
                 {
+                    // Under load, HttpListener on Linux drops some reused connections.
+                    context.Response.KeepAlive = false;
                     await context.Response.OutputStream.WriteAsync(Encoding.UTF8.GetBytes(body));
                     context.Response.Close();
                 }

@@ -50,6 +50,16 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
+    public async Task Offered_function_serves_every_call_of_a_concurrent_burst()
+    {
+        await using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
+        await using var offer = await hyperspace.OfferAsync("negate", "Negates a number.", (int n) => -n);
+        await Parallel.ForAsync(1, 300, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (n, cancellationToken) =>
+            Assert.Equal($"-{n}", (await hyperspace.CallToolAsync(offer.ToolId, new { n }, cancellationToken: cancellationToken)).Content)
+        );
+    }
+
+    [Fact]
     public async Task Offered_function_returns_a_file_and_reveals_only_deliberate_errors()
     {
         await using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
