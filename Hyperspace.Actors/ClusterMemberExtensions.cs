@@ -64,6 +64,9 @@ public static class ClusterMemberExtensions
                                 chain.Token.Version,
                                 Hex(chain.Escrow),
                                 Hex(chain.LegacyEscrow),
+                                chain.UsesBatchEscrow,
+                                Hex(chain.PayoutAddress),
+                                chain.WithdrawDelay,
                             ]
                     ),
                 ]

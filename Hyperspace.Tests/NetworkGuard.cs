@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Transport;
 
 namespace Hyperspace.Tests;
@@ -7,11 +8,12 @@ namespace Hyperspace.Tests;
 /// <summary>Keeps every peer that a test starts away from the real public network, even if the test forgets to listen on loopback.</summary>
 internal static class NetworkGuard
 {
-    /// <summary>The variables for child processes. The bootstrap list is a closed loopback port, in case a test passes <c>--network public</c>.</summary>
+    /// <summary>The variables for child processes. A closed loopback port replaces the public bootstrap nodes, RPC nodes and facilitators.</summary>
     public static IReadOnlyDictionary<string, string> Variables { get; } =
         new Dictionary<string, string>
         {
             ["HYPERSPACE_NETWORK"] = "off",
+            [KnownChains.UrlOverrideVariable] = "http://127.0.0.1:1",
             ["HYPERSPACE_PUBLIC_BOOTSTRAP"] = "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEGiCKVJDBPRtN8PEPQnQ1Nq6GLbxFcaJxZV8KzCeSvHH",
         };
 

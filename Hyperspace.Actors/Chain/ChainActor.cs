@@ -53,6 +53,8 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         Command<ChainChecked>(OnChainChecked);
         Command<Sent>(OnSent);
         Command<RoundFailed>(OnRoundFailed);
+        Command<ChainsChanged>(_ => Resume());
+        Context.System.EventStream.Subscribe(Self, typeof(ChainsChanged));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

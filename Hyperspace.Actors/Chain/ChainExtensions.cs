@@ -18,6 +18,7 @@ public static class ChainExtensions
     {
         services.TryAddSingleton<EvmChains>();
         services.TryAddSingleton<IChains>(s => s.GetRequiredService<EvmChains>());
+        services.TryAddSingleton<IChainSettings>(s => s.GetRequiredService<EvmChains>());
         services.TryAddSingleton<IEvmNodes>(s => s.GetRequiredService<EvmChains>());
         return services;
     }

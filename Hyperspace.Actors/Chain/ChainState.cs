@@ -228,6 +228,6 @@ internal static class ChainRefusals
         new(
             ErrorCodes.ChainNotConfigured,
             $"Chain {chainId} is not configured on this peer. "
-                + $"Add it to chains.json in the data directory, or to a file passed with 'start --chains FILE', and restart the peer."
+                + "For Base, run 'hyperspace wallet fund'. For another chain, add it to chains.json in the data directory and restart the peer."
         );
 }

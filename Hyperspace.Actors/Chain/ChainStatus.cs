@@ -1,3 +1,4 @@
+using System.Numerics;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 
@@ -10,6 +11,12 @@ namespace Hyperspace.Actors.Chain;
 /// <param name="HasTokens">Whether the wallet has a nonzero balance of the chain's token.</param>
 public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = true, bool HasTokens = true)
 {
+    /// <summary>The wallet's balance of the native currency, in wei.</summary>
+    public BigInteger GasWei { get; init; }
+
+    /// <summary>The wallet's balance of the chain's token, in micro-units.</summary>
+    public BigInteger TokenMicro { get; init; }
+
     /// <summary>Queries a chain's node for its status. A running peer is not required.</summary>
     /// <param name="chain">The chain to check.</param>
     /// <param name="wallet">The wallet's 20-byte address.</param>
@@ -25,7 +32,7 @@ public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = tr
                 await node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), "latest").ConfigureAwait(false)
             );
             var tokens = await new EvmChainReader(chain, node).GetTokenBalanceAsync(wallet, cancellationToken).ConfigureAwait(false);
-            return new ChainStatus(chain.Name, null, !gas.IsZero, !tokens.IsZero);
+            return new ChainStatus(chain.Name, null, !gas.IsZero, !tokens.IsZero) { GasWei = gas, TokenMicro = tokens };
         }
         catch (IOException e)
         {

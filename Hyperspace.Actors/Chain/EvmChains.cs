@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Chain;
 
@@ -9,26 +10,75 @@ internal interface IEvmNodes
     IEvmNode? FindNode(ulong chainId);
 }
 
-/// <summary>Provides JSON-RPC access to the chains in <see cref="PeerOptions.Chains"/>.</summary>
-internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IDisposable
+/// <summary>Provides JSON-RPC access to the configured chains.</summary>
+internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChainSettings, IDisposable
 {
-    private readonly Dictionary<ulong, EvmRpc> _nodes = options.Chains.ToDictionary(chain => chain.ChainId, chain => new EvmRpc(chain));
+    private readonly Lock _updating = new();
+    private volatile Snapshot _current = new(options.Chains, options.Chains.ToDictionary(chain => chain.ChainId, chain => new EvmRpc(chain)));
+
+    /// <inheritdoc cref="IChains.All"/>
+    public IReadOnlyList<ChainOptions> All => _current.Chains;
 
     /// <inheritdoc/>
-    public IReadOnlyList<ChainOptions> All => options.Chains;
+    public IChainReader? Find(ulong chainId)
+    {
+        var (chains, nodes) = _current;
+        return nodes.TryGetValue(chainId, out var node) ? new EvmChainReader(chains.First(chain => chain.ChainId == chainId), node) : null;
+    }
 
     /// <inheritdoc/>
-    public IChainReader? Find(ulong chainId) =>
-        _nodes.TryGetValue(chainId, out var node) ? new EvmChainReader(All.First(chain => chain.ChainId == chainId), node) : null;
+    public IEvmNode? FindNode(ulong chainId) => _current.Nodes.GetValueOrDefault(chainId);
 
     /// <inheritdoc/>
-    public IEvmNode? FindNode(ulong chainId) => _nodes.GetValueOrDefault(chainId);
+    public Refusal? Update(IReadOnlyList<ChainOptions> chains)
+    {
+        lock (_updating)
+        {
+            var (previous, nodes) = _current;
+            foreach (var chain in previous)
+            {
+                if (DescribeRemoval(chain, chains.FirstOrDefault(next => next.ChainId == chain.ChainId)) is { } removed)
+                {
+                    return new Refusal(
+                        ErrorCodes.Conflict,
+                        $"The new settings remove or replace {removed}, and channels may still hold funds there. The peer keeps its current settings. "
+                            + "Undo that change, or close the channels and restart the peer."
+                    );
+                }
+            }
+
+            // A replaced client is not disposed, because requests may be in flight. Its connections close when they are idle.
+            _current = new(
+                chains,
+                chains.ToDictionary(
+                    chain => chain.ChainId,
+                    chain =>
+                        previous.Any(old => old.ChainId == chain.ChainId && old.RpcUrl.OriginalString == chain.RpcUrl.OriginalString)
+                            ? nodes[chain.ChainId]
+                            : new EvmRpc(chain)
+                )
+            );
+            return null;
+        }
+    }
 
     public void Dispose()
     {
-        foreach (var node in _nodes.Values)
+        foreach (var node in _current.Nodes.Values)
         {
             node.Dispose();
         }
     }
+
+    private static string? DescribeRemoval(ChainOptions old, ChainOptions? next) =>
+        next is null ? $"chain {old.Name}"
+        : !IsKept(old.Token.Address, next.Token.Address) || old.Token.Currency != next.Token.Currency ? $"the token of {old.Name}"
+        : !IsKept(old.Escrow, next.Escrow) || !IsKept(old.LegacyEscrow, next.LegacyEscrow) || (old.UsesBatchEscrow && !next.UsesBatchEscrow)
+            ? $"an escrow of {old.Name}"
+        : null;
+
+    private static bool IsKept(ReadOnlyMemory<byte>? old, ReadOnlyMemory<byte>? next) =>
+        old is not { } address || address.Span.SequenceEqual(next.GetValueOrDefault().Span);
+
+    private sealed record Snapshot(IReadOnlyList<ChainOptions> Chains, Dictionary<ulong, EvmRpc> Nodes);
 }

@@ -7,21 +7,64 @@ namespace Hyperspace.Actors.Chain;
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="Token">The chain's native USDC token issued by Circle, or null if the operator must configure a token.</param>
 /// <param name="Confirmations">The default number of confirmations after which a transaction is final.</param>
-public sealed record KnownChain(string Name, ulong ChainId, ChainToken? Token, int Confirmations);
+public sealed record KnownChain(string Name, ulong ChainId, ChainToken? Token, int Confirmations)
+{
+    /// <summary>The chain's official public JSON-RPC endpoint, or null if it has none.</summary>
+    public Uri? RpcUrl { get; init; }
 
-/// <summary>The built-in chains. The list has no escrow addresses, because this project has not deployed an escrow contract. See docs/payments.md.</summary>
+    /// <summary>The x402 facilitator that the wallet commands select, or null for none. A peer uses only the facilitator in its configuration.</summary>
+    public Uri? FacilitatorUrl { get; init; }
+
+    /// <summary>Whether the chain's tokens have no value, or null if that is unknown.</summary>
+    public bool? IsTestnet { get; init; }
+}
+
+/// <summary>The built-in chains. See docs/wallet.md.</summary>
 public static class KnownChains
 {
+    /// <summary>The environment variable whose URL replaces all built-in RPC and facilitator URLs. Tests set it so that they reach no public service.</summary>
+    public const string UrlOverrideVariable = "HYPERSPACE_BUILT_IN_CHAIN_URL";
+
+    private const string PayAiFacilitator = "https://facilitator.payai.network";
+
+    /// <summary>The Base mainnet.</summary>
+    public static KnownChain Base { get; } =
+        new("base", 8453, Usdc("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"), 5)
+        {
+            RpcUrl = PublicUrl("https://mainnet.base.org"),
+            FacilitatorUrl = PublicUrl(PayAiFacilitator),
+            IsTestnet = false,
+        };
+
+    /// <summary>The Base Sepolia testnet.</summary>
+    public static KnownChain BaseSepolia { get; } =
+        new("base-sepolia", 84532, Usdc("0x036CbD53842c5426634e7929541eC2318f3dCF7e", "USDC"), 5)
+        {
+            RpcUrl = PublicUrl("https://sepolia.base.org"),
+            FacilitatorUrl = PublicUrl(PayAiFacilitator),
+            IsTestnet = true,
+        };
+
     /// <summary>All built-in chains.</summary>
     public static IReadOnlyList<KnownChain> All { get; } =
     [
-        new("base", 8453, Usdc("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913"), 5),
-        new("arbitrum", 42161, Usdc("0xaf88d065e77c8cC2239327C5EDb3A432268e5831"), 20),
+        Base,
+        BaseSepolia,
+        new("arbitrum", 42161, Usdc("0xaf88d065e77c8cC2239327C5EDb3A432268e5831", "USD Coin"), 20)
+        {
+            RpcUrl = PublicUrl("https://arb1.arbitrum.io/rpc"),
+            IsTestnet = false,
+        },
         new("a1", 808080, null, 2),
     ];
 
     /// <summary>Returns the chain with the specified name, ignoring case, or null if there is none.</summary>
     public static KnownChain? Find(string name) => All.FirstOrDefault(chain => chain.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    private static ChainToken Usdc(string address) => new(EvmAddress.TryParse(address)!, "USD Coin", "2", "USDC");
+    /// <summary>Returns the chain with the specified EIP-155 ID, or null if there is none.</summary>
+    public static KnownChain? Find(ulong chainId) => All.FirstOrDefault(chain => chain.ChainId == chainId);
+
+    private static ChainToken Usdc(string address, string domainName) => new(EvmAddress.TryParse(address)!, domainName, "2", "USDC");
+
+    private static Uri PublicUrl(string url) => new(Environment.GetEnvironmentVariable(UrlOverrideVariable) is { Length: > 0 } other ? other : url);
 }

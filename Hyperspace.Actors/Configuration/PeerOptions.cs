@@ -180,8 +180,14 @@ public sealed record PeerOptions
     /// <summary>The chain id in the EIP-712 domain of this peer's channels.</summary>
     public ulong ChainId { get; init; } = 808080;
 
-    /// <summary>The chains to settle on, in order of preference. If the list is empty, balances exist only in the local ledger.</summary>
+    /// <summary>
+    /// The chains to settle on at startup, in order of preference. If the list is empty, balances exist only in the local ledger. The list is not updated when
+    /// a running peer reloads its chains.
+    /// </summary>
     public IReadOnlyList<ChainOptions> Chains { get; init; } = [];
+
+    /// <summary>The full path of the file from which the chains are reloaded, or null for <c>chains.json</c> in the data directory.</summary>
+    public string? ChainsFile { get; init; }
 
     /// <summary>The Stripe account used to pay servers that accept cards, or null to disable card payments.</summary>
     public StripeOptions? Stripe { get; init; }

@@ -12,6 +12,9 @@ internal static class HostFiles
     /// <summary>The name of the file that configures the chains.</summary>
     public const string Chains = "chains.json";
 
+    /// <summary>The name of the file that records whether the peer has run with a testnet or a mainnet.</summary>
+    public const string ChainMode = "chain-mode";
+
     /// <summary>The name of the file that lists the runs imported from transcripts.</summary>
     public const string ImportedRuns = "imported-runs";
 
@@ -32,6 +35,7 @@ internal static class HostFiles
         new(
             new DataFile(Configuration, DataFileUses.Backup),
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
+            new DataFile(ChainMode, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ImportedRuns, DataFileUses.Backup),
             new DataFile(NetworkMode, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(NetworkNotice),

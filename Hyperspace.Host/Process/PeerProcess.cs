@@ -214,6 +214,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     )
     {
         var token = ApiToken.LoadOrCreate(options.DataDirectory);
+        ChainMode.Record(options.Chains, options.DataDirectory);
 
         // Bind before starting anything else, so that a port conflict is reported immediately.
         var api = await port.AcquireSocketAsync();

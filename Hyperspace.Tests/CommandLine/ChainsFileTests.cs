@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Chain;
-using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -32,12 +31,34 @@ public class ChainsFileTests
         Assert.Equal((0, null), (chains[2].Confirmations, chains[2].Escrow));
     }
 
+    [Fact]
+    public void Built_in_chain_defaults_to_the_batch_escrow_and_no_facilitator()
+    {
+        var chain = Assert.Single(ChainsFile.Parse("""{"chains":[{"chain":"base-sepolia"}]}""", "f"));
+        Assert.Equal(
+            (84532UL, "USDC", true, null, TimeSpan.FromDays(7)),
+            (chain.ChainId, chain.Token.Name, chain.UsesBatchEscrow, chain.FacilitatorUrl, chain.WithdrawDelay)
+        );
+    }
+
+    [Fact]
+    public void Tests_cannot_reach_a_built_in_url() =>
+        Assert.All(KnownChains.All.SelectMany(chain => (Uri?[])[chain.RpcUrl, chain.FacilitatorUrl]).OfType<Uri>(), url => Assert.True(url.IsLoopback));
+
     [Theory]
     [InlineData("""{""", "not valid JSON")]
     [InlineData("""{}""", "chains must be an array")]
     [InlineData("""{"chain":[]}""", "Unknown member 'chain'. Did you mean 'chains'?")]
     [InlineData("""{"chains":[1]}""", "chains[0]: expected a JSON object")]
-    [InlineData("""{"chains":[{"chain":"base"}]}""", "rpcUrl is missing")]
+    [InlineData("""{"chains":[{"chain":"a1"}]}""", "rpcUrl is missing")]
+    [InlineData("""{"chains":[{"chain":"base","facilitatorUrl":"key-123"}]}""", "facilitatorUrl must be an http")]
+    [InlineData("""{"chains":[{"chain":"base","batchEscrow":"no"}]}""", "true or false")]
+    [InlineData("""{"chains":[{"chain":"base","withdrawDelay":"14m"}]}""", "from 15m to 30d")]
+    [InlineData("""{"chains":[{"chain":"base","withdrawDelay":"31d"}]}""", "from 15m to 30d")]
+    [InlineData("""{"chains":[{"chain":"base","withdrawDelay":"900"}]}""", "from 15m to 30d")]
+    [InlineData("""{"chains":[{"chain":"base","payout":"0x0000000000000000000000000000000000000000"}]}""", "zero address")]
+    [InlineData("""{"chains":[{"chain":"base","payout":"0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913"}]}""", "token contract")]
+    [InlineData("""{"chains":[{"chain":"base","payout":"0x4020074e9dF2ce1deE5A9C1b5c3f541D02a10003"}]}""", "escrow contract")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"key-123"}]}""", "rpcUrl must be an http")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"env:HYPERSPACE_TEST_UNSET"}]}""", "HYPERSPACE_TEST_UNSET")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","chainId":1}]}""", "the ID of base is 8453")]

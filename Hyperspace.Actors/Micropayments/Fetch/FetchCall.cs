@@ -93,7 +93,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
                 response,
                 call.Body ?? [],
                 command.MaxPrice,
-                services.Chains,
+                services.Chains?.All ?? [],
                 services.Stripe is not null,
                 HasAuthorization,
                 services.Time.GetUtcNow()

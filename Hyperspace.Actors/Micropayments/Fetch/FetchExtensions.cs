@@ -37,7 +37,7 @@ public static class FetchExtensions
                     var services = new FetchServices(
                         resolver.GetService<PeerIdentity>().Wallet,
                         client,
-                        resolver.GetService<PeerOptions>().Chains,
+                        resolver.GetService<IChains>(),
                         stripe,
                         resolver.GetService<TimeProvider>(),
                         static () => RandomNumberGenerator.GetBytes(32),

@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Quotas;
@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <summary>The services and settings that all paid fetches of a peer share.</summary>
 /// <param name="Wallet">The wallet that signs authorizations.</param>
 /// <param name="Client">The client that sends HTTP requests.</param>
-/// <param name="Chains">The configured chains.</param>
+/// <param name="Chains">The configured chains, or null if the peer has no chain services.</param>
 /// <param name="Stripe">The client for the configured Stripe account, or null if there is none.</param>
 /// <param name="Time">The time provider.</param>
 /// <param name="NewNonce">A function that returns 32 random bytes.</param>
@@ -24,7 +24,7 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal sealed record FetchServices(
     IWallet Wallet,
     FetchClient Client,
-    IReadOnlyList<ChainOptions> Chains,
+    IChains? Chains,
     StripeClient? Stripe,
     TimeProvider Time,
     Func<byte[]> NewNonce,

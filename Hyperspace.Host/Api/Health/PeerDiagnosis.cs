@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -15,6 +16,7 @@ namespace Hyperspace.Host.Api.Health;
 /// <summary>Diagnoses the peer that runs in this process, for <c>hyperspace doctor</c>.</summary>
 internal sealed class PeerDiagnosis(
     PeerOptions options,
+    IChainSettings chainSettings,
     PeerIdentity identity,
     Libp2pSwitch network,
     ISwitch neighbours,
@@ -39,7 +41,7 @@ internal sealed class PeerDiagnosis(
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
-        var chains = ChainFindings.CheckAsync(options, identity.Wallet.Address, cancellationToken);
+        var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
@@ -52,7 +54,7 @@ internal sealed class PeerDiagnosis(
                 .. clocks.Count == 0 ? [] : (string[])["clock"],
                 .. ConnectivityFindings.ListPassed(state).Union(options.Bootstrap.Count == 0 ? [] : ["bootstrap"]),
                 .. monitor.Traffic.Budget.State.BytesPerDay is null ? [] : (string[])["traffic"],
-                .. options.Chains.Count == 0 ? [] : (string[])["chain"],
+                .. chainSettings.All.Count == 0 ? [] : (string[])["chain"],
             ],
             [
                 DirectoryFindings.CheckDisk(options.DataDirectory, freeSpace(options.DataDirectory)),

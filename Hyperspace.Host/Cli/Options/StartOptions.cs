@@ -224,6 +224,7 @@ internal sealed class StartOptions
     public (PeerOptions Options, int ApiPort) Read(ParseResult parsed)
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
+        var chainsFile = Settings.Resolve(parsed, _chains, "CHAINS", "").Text is { Length: > 0 } file ? Path.GetFullPath(file) : null;
         var options = new PeerOptions
         {
             DataDirectory = data,
@@ -259,7 +260,8 @@ internal sealed class StartOptions
             DailyLimitMicro = ParseMicroUsdc(Settings.Resolve(parsed, _dailyLimit, "DAILY_LIMIT", "5")),
             Memory = new MemoryOptions { MaxStrangerBytes = ParseMegabytes(Settings.Resolve(parsed, _strangerNotes, "STRANGER_NOTES", "")) },
             RefundsFailedCalls = !Settings.IsSet(parsed, _noRefunds),
-            Chains = ChainsFile.Read(Settings.Resolve(parsed, _chains, "CHAINS", "").Text is { Length: > 0 } file ? file : null, data),
+            Chains = ChainsFile.Read(chainsFile, data),
+            ChainsFile = chainsFile,
             Stripe = _stripe.Read(parsed),
             Retention = _retention.Read(parsed),
         };

@@ -339,6 +339,19 @@ class Channel(Record):
     """Whether the channel accepts payments. Present only on the payee side."""
 
 
+class ChannelFunds(Record):
+    """The totals of a peer's funded channels on one chain."""
+
+    deposits: float
+    """The unspent deposits in this peer's open channels to sellers."""
+    withdrawing: float
+    """The unspent deposits that are being returned to the wallet."""
+    claimable: float
+    """The earnings that are still in escrow."""
+    paid: float
+    """The earnings that have been paid out."""
+
+
 class ChannelPayment(Record):
     """The result of a manual payment over a channel."""
 
@@ -1329,6 +1342,13 @@ class RecordedRun(Record):
     """The data that would be shared. Returned only for a preview."""
 
 
+class ReloadedChains(Record):
+    """The result of reloading chains.json."""
+
+    restart_required: bool
+    """Whether the peer is a cluster, whose processes apply new chain settings only when they restart."""
+
+
 class Replacement(Record):
     """The number of secrets of one kind that were redacted from one field of a run."""
 
@@ -1880,6 +1900,48 @@ class TrustSetting(Record):
     """"trusted" or "blocked"."""
 
 
+class WalletChain(Record):
+    """The wallet's funds on one chain. All amounts except gas are in the chain's currency."""
+
+    chain: str
+    """The name of the chain."""
+    chain_id: int
+    """The EIP-155 chain ID."""
+    testnet: bool
+    """Whether the chain is a built-in testnet, whose tokens have no value."""
+    currency: str
+    """The currency of the chain's token."""
+    balance: Optional[float]
+    """The tokens in the wallet, or null if the chain cannot be queried."""
+    gas: Optional[float]
+    """The native coins (ETH) in the wallet, or null if the chain cannot be queried."""
+    payout: Optional[str]
+    """The address that receives the earnings of new channels, or null if the wallet receives them."""
+    facilitator: bool
+    """Whether a facilitator is configured to pay for gas."""
+    withdraw_delay_seconds: int
+    """The time for which a buyer must wait to withdraw a deposit without this peer's consent."""
+    channels: Optional[ChannelFunds]
+    """The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer."""
+    problems: List[str]
+    """Problems with this chain, each with its remedy."""
+
+
+class WalletSummary(Record):
+    """The peer's wallet."""
+
+    address: str
+    """The wallet's address, with an EIP-55 checksum."""
+    chains: List[WalletChain]
+    """The configured chains, with the preferred chain first."""
+    daily_limit: float
+    """The maximum that the peer pays per day, in USDC."""
+    chains_file: Optional[str]
+    """The path of the file that configures the chains, or null in a cluster. The file might not exist."""
+    problems: List[str]
+    """Problems that do not belong to a configured chain."""
+
+
 class _TaskPlanInputRequired(TypedDict):
     steps: Sequence[Union[TaskStepInput, Record]]
 
@@ -1955,6 +2017,8 @@ TaskStepResult._records = {"history": TaskAttempt}
 Tool._records = {"annotations": DeclaredAnnotations}
 ToolResult._records = {"receipt": Receipt, "step": TraceStep, "budget": Budget}
 TrafficStatus._records = {"protocols": ProtocolTraffic}
+WalletChain._records = {"channels": ChannelFunds}
+WalletSummary._records = {"chains": WalletChain}
 
 REPEATABLE: FrozenSet[str] = frozenset(
     {
@@ -2038,6 +2102,8 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "tool.unregister",
         "trust.list",
         "trust.set",
+        "wallet.get",
+        "wallet.reloadChains",
     }
 )
 """The methods that are safe to retry after a lost response."""

@@ -162,6 +162,8 @@ export const methods = {
   "tool.unregister": true,
   "trust.list": true,
   "trust.set": true,
+  "wallet.get": true,
+  "wallet.reloadChains": true,
 } as const
 
 /** The name of an API method. */
@@ -432,6 +434,12 @@ export interface Api {
     list(params?: Record<string, never>, options?: CallOptions): Promise<TrustSetting[]>
     /** Trusts or blocks a single peer, or resets it to a stranger. */
     set(params: TrustSetParams, options?: CallOptions): Promise<TrustSetting[]>
+  }
+  wallet: {
+    /** Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node. */
+    get(params?: Record<string, never>, options?: CallOptions): Promise<WalletSummary>
+    /** Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow that the peer is using. */
+    reloadChains(params?: Record<string, never>, options?: CallOptions): Promise<ReloadedChains>
   }
 }
 
@@ -1777,6 +1785,18 @@ export interface Channel {
   open?: boolean
 }
 
+/** The totals of a peer's funded channels on one chain. */
+export interface ChannelFunds {
+  /** The unspent deposits in this peer's open channels to sellers. */
+  deposits: number
+  /** The unspent deposits that are being returned to the wallet. */
+  withdrawing: number
+  /** The earnings that are still in escrow. */
+  claimable: number
+  /** The earnings that have been paid out. */
+  paid: number
+}
+
 /** The result of a manual payment over a channel. */
 export interface ChannelPayment {
   /** The channel ID. */
@@ -2695,6 +2715,12 @@ export interface RecordedRun {
   preview?: RunPreview
 }
 
+/** The result of reloading chains.json. */
+export interface ReloadedChains {
+  /** Whether the peer is a cluster, whose processes apply new chain settings only when they restart. */
+  restartRequired: boolean
+}
+
 /** The number of secrets of one kind that were redacted from one field of a run. */
 export interface Replacement {
   /** The path of the field, such as steps[0].input. */
@@ -3207,4 +3233,44 @@ export interface TrustSetting {
   peerId: string
   /** "trusted" or "blocked". */
   relation: string
+}
+
+/** The wallet's funds on one chain. All amounts except gas are in the chain's currency. */
+export interface WalletChain {
+  /** The name of the chain. */
+  chain: string
+  /** The EIP-155 chain ID. */
+  chainId: number
+  /** Whether the chain is a built-in testnet, whose tokens have no value. */
+  testnet: boolean
+  /** The currency of the chain's token. */
+  currency: string
+  /** The tokens in the wallet, or null if the chain cannot be queried. */
+  balance: number | null
+  /** The native coins (ETH) in the wallet, or null if the chain cannot be queried. */
+  gas: number | null
+  /** The address that receives the earnings of new channels, or null if the wallet receives them. */
+  payout: string | null
+  /** Whether a facilitator is configured to pay for gas. */
+  facilitator: boolean
+  /** The time for which a buyer must wait to withdraw a deposit without this peer's consent. */
+  withdrawDelaySeconds: number
+  /** The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer. */
+  channels: ChannelFunds | null
+  /** Problems with this chain, each with its remedy. */
+  problems: string[]
+}
+
+/** The peer's wallet. */
+export interface WalletSummary {
+  /** The wallet's address, with an EIP-55 checksum. */
+  address: string
+  /** The configured chains, with the preferred chain first. */
+  chains: WalletChain[]
+  /** The maximum that the peer pays per day, in USDC. */
+  dailyLimit: number
+  /** The path of the file that configures the chains, or null in a cluster. The file might not exist. */
+  chainsFile: string | null
+  /** Problems that do not belong to a configured chain. */
+  problems: string[]
 }

@@ -1811,6 +1811,19 @@ class TrustMethods(Methods):
         return self._caller.call("trust.set", params, api.TrustSetting)
 
 
+class WalletMethods(Methods):
+    """wallet.*"""
+
+    def get(self) -> api.WalletSummary:
+        """Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node."""
+        return self._caller.call("wallet.get", {}, api.WalletSummary)
+
+    def reload_chains(self) -> api.ReloadedChains:
+        """Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow
+        that the peer is using."""
+        return self._caller.call("wallet.reloadChains", {}, api.ReloadedChains)
+
+
 class Api(Methods):
     """The root of all API namespaces."""
 
@@ -1836,3 +1849,4 @@ class Api(Methods):
         self.state: StateMethods = StateMethods(caller)
         self.tool: ToolMethods = ToolMethods(caller)
         self.trust: TrustMethods = TrustMethods(caller)
+        self.wallet: WalletMethods = WalletMethods(caller)

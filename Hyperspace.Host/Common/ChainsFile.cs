@@ -1,28 +1,31 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Host.Common;
 
-namespace Hyperspace.Host.Cli.Options;
+namespace Hyperspace.Host.Common;
 
 /// <summary>
-/// Reads <c>chains.json</c>, which lists the blockchains on which a peer settles payments, with the preferred chain first. <code> {"chains": [ {"chain":
-/// "base", "rpcUrl": "env:BASE_RPC_URL", "escrow": "0x…"}, {"chain": "mine", "chainId": 31337, "rpcUrl": "http://127.0.0.1:8545", "confirmations": 1,
-/// "maxFeeGwei": 50, "escrow": "0x…", "legacyEscrow": "0x…", "token": {"address": "0x…", "name": "Test USD", "version": "2", "currency": "USDC"}} ]} </code> An
-/// unknown JSON property causes an error. Error messages never include an RPC URL, because the URL may contain an API key.
+/// Reads <c>chains.json</c>, which lists the blockchains on which a peer settles payments, with the preferred chain first. docs/wallet.md describes the format.
+/// An unknown JSON property causes an error. Error messages never include a URL, because the URL may contain an API key.
 /// </summary>
 internal static class ChainsFile
 {
     /// <summary>The name of the file in the data directory.</summary>
     public const string Name = HostFiles.Chains;
 
+    /// <summary>The value of <c>facilitatorUrl</c> that selects no facilitator.</summary>
+    public const string NoFacilitator = "none";
+
     private const string EnvironmentPrefix = "env:";
     private const int MaxConfirmations = 10_000;
     private const ulong MaxFeeGwei = 1_000_000;
     private const ulong WeiPerGwei = 1_000_000_000;
+    private static readonly TimeSpan MinWithdrawDelay = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan MaxWithdrawDelay = TimeSpan.FromDays(30);
     private static readonly JsonDocumentOptions LenientJson = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <summary>
@@ -39,7 +42,9 @@ internal static class ChainsFile
 
         try
         {
-            return Parse(File.ReadAllText(path), path);
+            var chains = Parse(File.ReadAllText(path), path);
+            ChainMode.Validate(chains, dataDirectory);
+            return chains;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -47,20 +52,23 @@ internal static class ChainsFile
         }
     }
 
-    /// <summary>Parses the contents of a chains file. <paramref name="source"/> identifies the file in error messages.</summary>
-    internal static IReadOnlyList<ChainOptions> Parse(string text, string source)
+    /// <summary>Parses the contents of a chains file as JSON, which may have comments and trailing commas.</summary>
+    internal static JsonNode? ParseJson(string text, string source)
     {
-        JsonNode? root;
         try
         {
-            root = StrictJson.ParseNode(text, LenientJson);
+            return StrictJson.ParseNode(text, LenientJson);
         }
         catch (JsonException e)
         {
             throw CommandException.Usage($"{source} is not valid JSON (line {e.LineNumber + 1}).");
         }
+    }
 
-        var file = new ConfigNode(root, source).RejectUnknownMembers("chains");
+    /// <summary>Parses the contents of a chains file. <paramref name="source"/> identifies the file in error messages.</summary>
+    internal static IReadOnlyList<ChainOptions> Parse(string text, string source)
+    {
+        var file = new ConfigNode(ParseJson(text, source), source).RejectUnknownMembers("chains");
         var chains = file.GetArray("chains").Select(ParseChain).ToList();
         var duplicate = chains.GroupBy(chain => chain.ChainId).FirstOrDefault(group => group.Count() > 1);
         return duplicate is null ? chains : throw CommandException.Usage($"{source}: chain {duplicate.Key} is listed more than once.");
@@ -68,9 +76,22 @@ internal static class ChainsFile
 
     private static ChainOptions ParseChain(ConfigNode node)
     {
-        node.RejectUnknownMembers("chain", "chainId", "rpcUrl", "token", "escrow", "legacyEscrow", "confirmations", "maxFeeGwei");
+        node.RejectUnknownMembers(
+            "chain",
+            "chainId",
+            "rpcUrl",
+            "token",
+            "escrow",
+            "legacyEscrow",
+            "batchEscrow",
+            "facilitatorUrl",
+            "payout",
+            "withdrawDelay",
+            "confirmations",
+            "maxFeeGwei"
+        );
         var name = node.GetString("chain")
-            ?? throw node.CreateError("chain", "is missing. Specify base, arbitrum, a1, or a custom name together with chainId and token");
+            ?? throw node.CreateError("chain", "is missing. Specify base, base-sepolia, arbitrum, a1, or a custom name together with chainId and token");
         var known = KnownChains.Find(name);
         var id = node.GetNumber("chainId", 1, long.MaxValue)
             ?? known?.ChainId
@@ -87,35 +108,71 @@ internal static class ChainsFile
         {
             Name = known?.Name ?? name,
             ChainId = id,
-            RpcUrl = ParseRpcUrl(node),
+            RpcUrl = ParseUrl(node, "rpcUrl")
+                ?? known?.RpcUrl
+                ?? throw node.CreateError("rpcUrl", "is missing. Specify the chain's JSON-RPC URL, or env:NAME to read the URL from an environment variable"),
             Token = node.Has("token")
                 ? ParseToken(node.GetObject("token"))
                 : known?.Token ?? throw node.CreateError("token", "is missing. Specify the address, name, version and currency of the payment token"),
             Escrow = ParseAddress(node, "escrow"),
             LegacyEscrow = ParseAddress(node, "legacyEscrow"),
+            UsesBatchEscrow = node.GetBoolean("batchEscrow") ?? true,
+
+            // There is no default, so that an upgrade never sends payments to a third party that the user did not select.
+            FacilitatorUrl = node.GetString("facilitatorUrl") == NoFacilitator ? null : ParseUrl(node, "facilitatorUrl"),
+            PayoutAddress = ParseAddress(node, "payout"),
         };
+        if (options.PayoutAddress is { } payout && Recipients.Validate(options, payout) is { } problem)
+        {
+            throw node.CreateError("payout", $"{problem}. Specify the address of a wallet that you control");
+        }
+
         return options with
         {
+            WithdrawDelay = ParseWithdrawDelay(node) ?? options.WithdrawDelay,
             Confirmations = (int)(node.GetNumber("confirmations", 0, MaxConfirmations) ?? (ulong)(known?.Confirmations ?? options.Confirmations)),
             MaxFeePerGasWei = node.GetNumber("maxFeeGwei", 1, MaxFeeGwei) is { } gwei ? gwei * WeiPerGwei : options.MaxFeePerGasWei,
         };
     }
 
-    private static Uri ParseRpcUrl(ConfigNode node)
+    private static Uri? ParseUrl(ConfigNode node, string member)
     {
-        var text = node.GetString("rpcUrl")
-            ?? throw node.CreateError("rpcUrl", "is missing. Specify the chain's JSON-RPC URL, or env:NAME to read the URL from an environment variable");
+        if (node.GetString(member) is not { } text)
+        {
+            return null;
+        }
+
         if (text.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
         {
             var variable = text[EnvironmentPrefix.Length..];
             text = Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
                 ? set
-                : throw node.CreateError("rpcUrl", $"refers to the environment variable {variable}, which is not set");
+                : throw node.CreateError(member, $"refers to the environment variable {variable}, which is not set");
         }
 
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
             ? url
-            : throw node.CreateError("rpcUrl", "must be an http or https URL");
+            : throw node.CreateError(member, "must be an http or https URL");
+    }
+
+    private static TimeSpan? ParseWithdrawDelay(ConfigNode node)
+    {
+        if (node.GetString("withdrawDelay") is not { } text)
+        {
+            return null;
+        }
+
+        var unit = text[^1] switch
+        {
+            'm' => TimeSpan.FromMinutes(1),
+            'h' => TimeSpan.FromHours(1),
+            'd' => TimeSpan.FromDays(1),
+            _ => TimeSpan.Zero,
+        };
+        var delay = ushort.TryParse(text.AsSpan(..^1), NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? unit * count : TimeSpan.Zero;
+        return delay >= MinWithdrawDelay && delay <= MaxWithdrawDelay
+            ? delay
+            : throw node.CreateError("withdrawDelay", $"is '{text}', but must be from 15m to 30d, in whole minutes (m), hours (h) or days (d)");
     }
 
     private static ChainToken ParseToken(ConfigNode node)
@@ -151,6 +208,14 @@ internal static class ChainsFile
                 null => null,
                 JsonValue value when value.TryGetValue<string>(out var text) && text.Length > 0 => text,
                 _ => throw CreateError(member, "must be a non-empty string"),
+            };
+
+        public bool? GetBoolean(string member) =>
+            _object[member] switch
+            {
+                null => null,
+                JsonValue value when value.TryGetValue<bool>(out var flag) => flag,
+                _ => throw CreateError(member, "must be true or false"),
             };
 
         public ulong? GetNumber(string member, ulong min, ulong max) =>

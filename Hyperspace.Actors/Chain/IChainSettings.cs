@@ -1,0 +1,20 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Chain;
+
+/// <summary>The chain settings of a running peer. They start as <see cref="PeerOptions.Chains"/>.</summary>
+public interface IChainSettings
+{
+    /// <summary>The current chains, with the preferred chain first.</summary>
+    IReadOnlyList<ChainOptions> All { get; }
+
+    /// <summary>
+    /// Replaces the settings. Returns CONFLICT and changes nothing if the new settings lack a current chain, token or escrow, because funds and pending
+    /// transactions may depend on them. After an update, publish <see cref="ChainsChanged"/>.
+    /// </summary>
+    Refusal? Update(IReadOnlyList<ChainOptions> chains);
+}
+
+/// <summary>Published on the event stream after the chain settings have changed. The settings of a cluster never change at run time.</summary>
+public sealed record ChainsChanged;

@@ -1,0 +1,26 @@
+using Hyperspace.Actors.Configuration;
+
+namespace Hyperspace.Actors.Chain;
+
+/// <summary>Detects addresses from which tokens can never be recovered.</summary>
+public static class Recipients
+{
+    // The batch-settlement escrow and its deposit collector.
+    private static readonly byte[][] X402Contracts =
+    [
+        EvmAddress.TryParse("0x4020074e9dF2ce1deE5A9C1b5c3f541D02a10003")!,
+        EvmAddress.TryParse("0x4020806089470a89826cB9fB1f4059150b550004")!,
+    ];
+
+    /// <summary>Returns the reason that an address must not receive tokens, as a predicate such as "is the zero address", or null if there is none.</summary>
+    public static string? Validate(ChainOptions chain, ReadOnlyMemory<byte> address)
+    {
+        ArgumentNullException.ThrowIfNull(chain);
+        return !address.Span.ContainsAnyExcept((byte)0) ? "is the zero address"
+            : Is(chain.Token.Address) || KnownChains.All.Any(known => Is(known.Token?.Address)) ? "is a token contract"
+            : Is(chain.Escrow) || Is(chain.LegacyEscrow) || X402Contracts.Any(contract => Is(contract)) ? "is an escrow contract"
+            : null;
+
+        bool Is(ReadOnlyMemory<byte>? contract) => address.Span.SequenceEqual(contract.GetValueOrDefault().Span);
+    }
+}

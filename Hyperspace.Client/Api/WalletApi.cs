@@ -1,0 +1,56 @@
+namespace Hyperspace.Client.Api;
+
+/// <summary>Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node.</summary>
+[Method("wallet.get"), Repeatable]
+public sealed record WalletGet : IRequest<WalletSummary>;
+
+/// <summary>
+/// Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow that the peer is using.
+/// </summary>
+[Method("wallet.reloadChains"), Repeatable]
+public sealed record WalletReloadChains : IRequest<ReloadedChains>;
+
+/// <summary>The result of reloading chains.json.</summary>
+/// <param name="RestartRequired">Whether the peer is a cluster, whose processes apply new chain settings only when they restart.</param>
+public sealed record ReloadedChains(bool RestartRequired);
+
+/// <summary>The peer's wallet.</summary>
+/// <param name="Address">The wallet's address, with an EIP-55 checksum.</param>
+/// <param name="Chains">The configured chains, with the preferred chain first.</param>
+/// <param name="DailyLimit">The maximum that the peer pays per day, in USDC.</param>
+/// <param name="ChainsFile">The path of the file that configures the chains, or null in a cluster. The file might not exist.</param>
+/// <param name="Problems">Problems that do not belong to a configured chain.</param>
+public sealed record WalletSummary(string Address, IReadOnlyList<WalletChain> Chains, decimal DailyLimit, string? ChainsFile, IReadOnlyList<string> Problems);
+
+/// <summary>The wallet's funds on one chain. All amounts except gas are in the chain's currency.</summary>
+/// <param name="Chain">The name of the chain.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Testnet">Whether the chain is a built-in testnet, whose tokens have no value.</param>
+/// <param name="Currency">The currency of the chain's token.</param>
+/// <param name="Balance">The tokens in the wallet, or null if the chain cannot be queried.</param>
+/// <param name="Gas">The native coins (ETH) in the wallet, or null if the chain cannot be queried.</param>
+/// <param name="Payout">The address that receives the earnings of new channels, or null if the wallet receives them.</param>
+/// <param name="Facilitator">Whether a facilitator is configured to pay for gas.</param>
+/// <param name="WithdrawDelaySeconds">The time for which a buyer must wait to withdraw a deposit without this peer's consent.</param>
+/// <param name="Channels">The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer.</param>
+/// <param name="Problems">Problems with this chain, each with its remedy.</param>
+public sealed record WalletChain(
+    string Chain,
+    ulong ChainId,
+    bool Testnet,
+    string Currency,
+    decimal? Balance,
+    decimal? Gas,
+    string? Payout,
+    bool Facilitator,
+    long WithdrawDelaySeconds,
+    ChannelFunds? Channels,
+    IReadOnlyList<string> Problems
+);
+
+/// <summary>The totals of a peer's funded channels on one chain.</summary>
+/// <param name="Deposits">The unspent deposits in this peer's open channels to sellers.</param>
+/// <param name="Withdrawing">The unspent deposits that are being returned to the wallet.</param>
+/// <param name="Claimable">The earnings that are still in escrow.</param>
+/// <param name="Paid">The earnings that have been paid out.</param>
+public sealed record ChannelFunds(decimal Deposits, decimal Withdrawing, decimal Claimable, decimal Paid);

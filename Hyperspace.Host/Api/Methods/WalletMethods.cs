@@ -1,0 +1,62 @@
+using Akka.Actor;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements <c>wallet.get</c> and <c>wallet.reloadChains</c>. Chain settings come only from the file, never from a request.</summary>
+internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, PeerOptions options, PeerIdentity identity, ActorSystem system)
+{
+    private readonly Lock _reloading = new();
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.WalletGet _, CancellationToken ct) => GetAsync(ct)),
+            ApiMethod.Create((Dto.WalletReloadChains _, CancellationToken _) => Task.FromResult(Reload())),
+        ];
+
+    private async Task<Dto.WalletSummary> GetAsync(CancellationToken cancellationToken)
+    {
+        var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
+        return await WalletReport.CreateAsync(options with { Chains = chains.All }, identity.Wallet.Address, totals, cancellationToken);
+    }
+
+    private Dto.ReloadedChains Reload()
+    {
+        // Cluster processes must offer equal terms, and each reads its own file.
+        if (options.Database?.Cluster is not null)
+        {
+            return new Dto.ReloadedChains(RestartRequired: true);
+        }
+
+        lock (_reloading)
+        {
+            IReadOnlyList<ChainOptions> next;
+            try
+            {
+                next = ChainsFile.Read(options.ChainsFile, options.DataDirectory);
+            }
+            catch (CommandException e)
+            {
+                throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.InvalidParams, $"The peer keeps its current chain settings. {e.Message}"));
+            }
+
+            if (chains.Update(next) is { } refusal)
+            {
+                throw JsonRpcException.FromRefusal(refusal);
+            }
+
+            system.EventStream.Publish(new ChainsChanged());
+            ChainMode.Record(next, options.DataDirectory);
+            return new Dto.ReloadedChains(RestartRequired: false);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Numerics;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Host.Common;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Builds the summary of a wallet from its balances on each chain and from its channels.</summary>
+internal static class WalletReport
+{
+    private const decimal MicroPerToken = 1e6m;
+    private const decimal WeiPerCoin = 1e18m;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Queries the chains and returns the summary. <paramref name="channels"/> is null if the peer is stopped.</summary>
+    public static async Task<Dto.WalletSummary> CreateAsync(
+        PeerOptions options,
+        ReadOnlyMemory<byte> wallet,
+        ChannelTotals? channels,
+        CancellationToken cancellationToken
+    )
+    {
+        var statuses = await Task.WhenAll(options.Chains.Select(chain => ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken)));
+        return new Dto.WalletSummary(
+            EvmAddress.Checksummed(wallet.Span),
+            [.. options.Chains.Zip(statuses, (chain, status) => ToApi(chain, status, channels))],
+            ToTokens(options.DailyLimitMicro),
+            options.Database?.Cluster is null ? options.ChainsFile ?? Path.Combine(options.DataDirectory, ChainsFile.Name) : null,
+            channels is null ? [] : [.. FindUnconfiguredChains(options.Chains, channels)]
+        );
+    }
+
+    /// <summary>Converts micro-units to whole tokens.</summary>
+    public static decimal ToTokens(BigInteger micro) => Divide(micro, MicroPerToken);
+
+    /// <summary>Returns a problem for each chain that has open funded channels but is missing from the configuration.</summary>
+    public static IEnumerable<string> FindUnconfiguredChains(IReadOnlyList<ChainOptions> chains, ChannelTotals channels) =>
+        channels
+            .Paying.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed })
+            .Select(channel => channel.ChainId)
+            .Concat(channels.Receiving.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed }).Select(channel => channel.ChainId))
+            .Except(chains.Select(chain => chain.ChainId))
+            .Select(id =>
+                $"Channels hold funds on chain {id}, which is not configured, so the peer can neither claim nor reclaim them. "
+                + $"Add the chain to {ChainsFile.Name} and restart the peer."
+            );
+
+    /// <summary>Sums the deposits and earnings of the funded channels on a chain.</summary>
+    internal static Dto.ChannelFunds Sum(ulong chainId, ChannelTotals channels)
+    {
+        var paying = channels.Paying.Where(c => c is { OnChain: true, Opening: false, Phase: not ChannelPhase.Closed } && c.ChainId == chainId).ToList();
+        var receiving = channels.Receiving.Where(c => c.OnChain && c.ChainId == chainId).ToList();
+        return new Dto.ChannelFunds(
+            paying.Where(c => c.Phase != ChannelPhase.Closing).Sum(GetUnspent),
+            paying.Where(c => c.Phase == ChannelPhase.Closing).Sum(GetUnspent),
+            receiving.Where(c => c.Phase != ChannelPhase.Closed).Sum(c => Math.Max(0, c.Spent.ToDecimal() - c.Settled.ToDecimal())),
+            receiving.Sum(c => c.Settled.ToDecimal())
+        );
+    }
+
+    private static decimal GetUnspent(PayerChannelView channel) => Math.Max(0, channel.Deposit.ToDecimal() - channel.Accepted.ToDecimal());
+
+    private static Dto.WalletChain ToApi(ChainOptions chain, ChainStatus status, ChannelTotals? channels) =>
+        new(
+            chain.Name,
+            chain.ChainId,
+            KnownChains.Find(chain.ChainId)?.IsTestnet == true,
+            chain.Token.Currency,
+            status.Problem is null ? ToTokens(status.TokenMicro) : null,
+            status.Problem is null ? Divide(status.GasWei, WeiPerCoin) : null,
+            chain.PayoutAddress is { } payout ? EvmAddress.Checksummed(payout.Span) : null,
+            chain.FacilitatorUrl is not null,
+            (long)chain.WithdrawDelay.TotalSeconds,
+            channels is null ? null : Sum(chain.ChainId, channels),
+            status.Problem is { } problem ? [$"{problem} Check rpcUrl in {ChainsFile.Name}."] : []
+        );
+
+    // A node can report any 256-bit number.
+    private static decimal Divide(BigInteger units, decimal divisor) => (decimal)BigInteger.Min(units, new BigInteger(decimal.MaxValue)) / divisor;
+}

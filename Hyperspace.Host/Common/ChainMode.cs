@@ -1,0 +1,42 @@
+using System.Text;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+
+namespace Hyperspace.Host.Common;
+
+/// <summary>Keeps test tokens and real money in separate data directories, because the ledger counts both as USDC. Ignores custom chains.</summary>
+internal static class ChainMode
+{
+    private const string Testnet = "testnet";
+    private const string Mainnet = "mainnet";
+
+    /// <summary>Checks that the chains are all testnets or all mainnets, and are of the kind that the peer has run with before.</summary>
+    /// <exception cref="CommandException">The chains would mix test tokens and real money.</exception>
+    public static void Validate(IReadOnlyList<ChainOptions> chains, string dataDirectory)
+    {
+        var path = Path.Combine(dataDirectory, HostFiles.ChainMode);
+        var modes = GetModes(chains).Union(File.Exists(path) ? [File.ReadAllText(path).Trim()] : []).ToList();
+        if (modes.Contains(Testnet) && modes.Contains(Mainnet))
+        {
+            throw CommandException.Usage(
+                $"The peer in {dataDirectory} cannot use both a testnet and a mainnet, because its ledger would count test tokens as real money. "
+                    + "Use a separate directory for each with --data. If this peer has never paid or been paid on a chain, you can instead stop it and delete "
+                    + $"{HostFiles.Chains} and {HostFiles.ChainMode}."
+            );
+        }
+    }
+
+    /// <summary>Records the kind of chain that the peer runs with, so that the restriction also applies after a chain is removed.</summary>
+    public static void Record(IReadOnlyList<ChainOptions> chains, string dataDirectory)
+    {
+        var path = Path.Combine(dataDirectory, HostFiles.ChainMode);
+        if (chains.Count > 0 && GetModes(chains).FirstOrDefault() is { } mode && !File.Exists(path))
+        {
+            PrivateFiles.Write(path, Encoding.ASCII.GetBytes(mode + "\n"));
+        }
+    }
+
+    private static IEnumerable<string> GetModes(IReadOnlyList<ChainOptions> chains) =>
+        chains.Select(chain => KnownChains.Find(chain.ChainId)?.IsTestnet).OfType<bool>().Select(isTestnet => isTestnet ? Testnet : Mainnet);
+}
