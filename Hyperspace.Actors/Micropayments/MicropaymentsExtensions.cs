@@ -57,6 +57,7 @@ public static class MicropaymentsExtensions
                         registry.Get<ActorKeys.PayeeChannels>(),
                         registry.Get<ActorKeys.Channels>(),
                         AcceptedPaymentTerms.GetAllTerms(identity, options),
+                        new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), identity.Wallet),
                         identity,
                         options.RefundsFailedCalls,
                         resolver.GetService<TimeProvider>()
@@ -102,9 +103,9 @@ public static class MicropaymentsExtensions
                     var payee = new PayeeContext(
                         new(identity.PeerId.ToString()),
                         AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
-                        resolver.GetService<IChains>(),
                         new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), identity.Wallet),
-                        resolver.GetService<DailyQuotas>()
+                        resolver.GetService<DailyQuotas>(),
+                        resolver.GetService<TimeProvider>()
                     );
                     return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
                 },

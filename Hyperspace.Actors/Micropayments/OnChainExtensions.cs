@@ -6,6 +6,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Bridge;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Watch;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
@@ -18,22 +19,17 @@ public static class OnChainExtensions
     private static readonly TimeSpan TransferInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Transfers"/> and, if <paramref name="options"/> configures a chain, <see cref="ActorKeys.ChannelWatch"/>. Call this
-    /// method after registering the channels. Requires the <see cref="IChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
+    /// Registers <see cref="ActorKeys.Transfers"/> and <see cref="ActorKeys.ChannelWatch"/>. Call this method after registering the channels. Requires the
+    /// <see cref="IChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, PeerOptions options) =>
-        builder.WithChannelsOnChain(options, new ChannelWatchPolicy { SettleThresholdMicro = options.SettleChannelAtMicro }, TransferInterval);
+        builder.WithChannelsOnChain(new ChannelWatchPolicy { SettleThresholdMicro = options.SettleChannelAtMicro }, TransferInterval);
 
     /// <summary>
     /// Registers the supporting actors for on-chain channels. This overload takes a custom policy for watching channels and a custom polling interval for
     /// cross-chain transfers.
     /// </summary>
-    internal static AkkaConfigurationBuilder WithChannelsOnChain(
-        this AkkaConfigurationBuilder builder,
-        PeerOptions options,
-        ChannelWatchPolicy watch,
-        TimeSpan transferInterval
-    )
+    internal static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, ChannelWatchPolicy watch, TimeSpan transferInterval)
     {
         builder
             .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
@@ -52,10 +48,16 @@ public static class OnChainExtensions
                     JournalRefusals.Payments
                 )
             );
-        return options.Chains.Count == 0
-            ? builder
-            : builder.WithLocalSingleton<ActorKeys.ChannelWatch>("channel-watch", (_, registry, resolver) =>
-                ActorProps.Create(() => new ChannelWatchActor(registry, new PayerId(resolver.GetService<PeerIdentity>().PeerId.ToString()), watch))
+        return builder.WithLocalSingleton<ActorKeys.ChannelWatch>("channel-watch", (_, registry, resolver) =>
+        {
+            var identity = resolver.GetService<PeerIdentity>();
+            var escrows = new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), identity.Wallet);
+
+            // A host can register its own policy as a service.
+            var policy = resolver.GetService<ChannelWatchPolicy>() ?? watch;
+            return ActorProps.Create(() =>
+                new ChannelWatchActor(registry, escrows, new PayerId(identity.PeerId.ToString()), policy, resolver.GetService<TimeProvider>())
             );
+        });
     }
 }

@@ -120,8 +120,9 @@ public sealed record LedgerIncome([AllowedValues("tool", "buyer", "day")] string
 /// <param name="Amount">The amount earned, net of refunds.</param>
 /// <param name="Calls">The number of calls that earned the amount.</param>
 /// <param name="Paid">The part of the amount that was received as money: settled on chain, or recorded with ledger.received.</param>
-/// <param name="Owed">The part of the amount that has not been received, such as payments on credit.</param>
-public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls, ExactNumber Paid, ExactNumber Owed);
+/// <param name="Owed">The part of the amount that has not been received and that no escrow holds, such as payments on credit.</param>
+/// <param name="Claimable">The part of the amount that an escrow holds until this peer claims it.</param>
+public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls, ExactNumber Paid, ExactNumber Owed, ExactNumber Claimable);
 
 /// <summary>
 /// Returns today's spending, and how much of the daily quotas strangers have used. The limits are start options, and no method can change them.

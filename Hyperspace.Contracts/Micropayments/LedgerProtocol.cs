@@ -77,8 +77,9 @@ public enum IncomeBy
 /// <param name="Amount">The amount earned.</param>
 /// <param name="Calls">The number of calls that earned the amount.</param>
 /// <param name="Paid">The part of the amount that was received as money, on chain or as a recorded external payment.</param>
-/// <param name="Owed">The part of the amount that has not been received.</param>
-public sealed record IncomeSum(string? Name, LedgerAmount Amount, long Calls, LedgerAmount Paid, LedgerAmount Owed);
+/// <param name="Owed">The part of the amount that has not been received, and that no escrow holds.</param>
+/// <param name="Claimable">The part of the amount that an escrow holds until this peer claims it.</param>
+public sealed record IncomeSum(string? Name, LedgerAmount Amount, long Calls, LedgerAmount Paid, LedgerAmount Owed, LedgerAmount Claimable);
 
 /// <summary>This peer's income, grouped by tool, buyer or day.</summary>
 /// <param name="Sums">The totals, largest first. Daily totals are sorted newest first.</param>

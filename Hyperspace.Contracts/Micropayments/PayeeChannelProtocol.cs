@@ -44,6 +44,15 @@ public static class PayeeChannelCommands
     public sealed record OpenOnChain(ChannelId ChannelId, ulong ChainId, ChannelDomain Domain) : IPayeeChannelMessage;
 
     /// <summary>
+    /// Starts accepting payments on an x402 client's <c>batch-settlement</c> channel, or reads a new deposit into a known channel. This command always queries
+    /// the chain. The payer ID is <c>eip155:{chainId}:{0x…}</c>. This command is idempotent and has the same replies as the <see cref="Open"/> command.
+    /// </summary>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="Terms">The client's channel configuration. The deposit and currency are ignored.</param>
+    /// <param name="Voucher">Any voucher for the channel, as proof that the client controls the channel. The voucher is not accepted as a payment.</param>
+    public sealed record OpenBatch(ChannelId ChannelId, ChannelTerms Terms, Voucher Voucher) : IPayeeChannelMessage;
+
+    /// <summary>
     /// Verifies the voucher for a request, and deducts the request's price from the channel's unspent balance. The voucher and the deduction are persisted
     /// before the reply is sent. If the balance already covers the price, the voucher does not need to add any funds. Replies with
     /// <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.
@@ -139,7 +148,8 @@ public static class PayeeChannelCommands
     /// Closes the channel and stops accepting vouchers. The payee receives the amount of the final voucher, and the payer receives the rest of the deposit. The
     /// final voucher must not be lower than the amount spent or the amount already settled. This command is idempotent. Replies with
     /// <see cref="PayeeChannelView"/> once the change is persisted, or with <see cref="VoucherRefused"/>. An on-chain channel stays in the
-    /// <see cref="ChannelPhase.Closing"/> phase until the escrow pays out.
+    /// <see cref="ChannelPhase.Closing"/> phase until the escrow pays out. In the batch domain, the payee receives exactly the amount spent, and an x402
+    /// client's channel then returns to <see cref="ChannelPhase.Open"/>, so that the client can fund it again.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The ID of the requester, which is either the channel's payer or this peer.</param>
@@ -148,7 +158,16 @@ public static class PayeeChannelCommands
     {
         /// <summary>The total of the refunds for failed calls, according to the payer, in micro-units. Null if the payer did not report a total.</summary>
         public ulong? CallRefundsMicro { get; init; }
+
+        /// <summary>The maximum amount to refund from an x402 client's channel, in micro-units. Null to refund the whole unspent deposit.</summary>
+        public ulong? RefundMicro { get; init; }
     }
+
+    /// <summary>
+    /// Waits until the current attempt to close the channel in the escrow ends, for up to about a minute. Replies with <see cref="PayeeChannelView"/>. The
+    /// phase is still <see cref="ChannelPhase.Closing"/> if the attempt did not succeed, in which case it is retried in the background.
+    /// </summary>
+    public sealed record AwaitClose(ChannelId ChannelId) : IPayeeChannelMessage;
 
     /// <summary>
     /// Reads the channel's escrow state and persists any changes: top-ups, settlements, a close request from the payer, or finalization. Replies with
@@ -262,6 +281,12 @@ public sealed record PayeeChannelView(
 
     /// <summary>The amount returned to the payer (the deposit minus the settled amount). Set when the channel is closed.</summary>
     public Amount Refunded { get; init; }
+
+    /// <summary>The amount spent that an escrow holds until this peer claims it.</summary>
+    public Amount Unclaimed { get; init; }
+
+    /// <summary>The hash (<c>0x…</c>) of the latest transaction that paid out earnings or refunded the deposit, or null if it is unknown.</summary>
+    public string? TransactionHash { get; init; }
 
     /// <summary>The total refunded for failed calls. This amount is excluded from the spent amount.</summary>
     public Amount CallRefunds { get; init; }

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
@@ -36,6 +37,39 @@ internal static class AcceptedPaymentTerms
             Currency = Currency.Usdc.Code,
         };
         return [.. options.Chains.Where(chain => chain.Escrow is not null).Select(chain => GetTerms(credit, chain, chain.Escrow!.Value)), credit];
+    }
+
+    /// <summary>Returns the terms on which this peer accepts channels in an escrow.</summary>
+    /// <param name="escrow">The escrow.</param>
+    /// <param name="wallet">The 20-byte address of this peer's wallet.</param>
+    public static PaymentTerms GetOffer(IEscrow escrow, ReadOnlyMemory<byte> wallet)
+    {
+        var offer = GetTerms(new PaymentTerms { Payee = ByteString.CopyFrom(wallet.Span), Domain = (uint)escrow.Domain }, escrow.Chain, escrow.Address);
+        if (escrow.Domain == ChannelDomain.Batch)
+        {
+            offer.Receiver = ByteString.CopyFrom((escrow.Chain.PayoutAddress ?? wallet).Span);
+            offer.WithdrawDelaySeconds = (uint)escrow.Chain.WithdrawDelay.TotalSeconds;
+        }
+
+        return offer;
+    }
+
+    /// <summary>Returns the terms of the funded channels that this peer offers, batch escrows first. An escrow that cannot be verified is omitted.</summary>
+    /// <param name="escrows">The configured escrows.</param>
+    /// <param name="wallet">The 20-byte address of this peer's wallet.</param>
+    /// <param name="cancellationToken">A token that cancels the verification.</param>
+    public static async Task<IReadOnlyList<PaymentTerms>> GetOffersAsync(IEscrows escrows, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
+    {
+        var offered = escrows.All.Where(escrow => escrow.Domain != ChannelDomain.Legacy).OrderBy(escrow => escrow.Domain != ChannelDomain.Batch).ToList();
+        if (offered.Count == 0)
+        {
+            return [];
+        }
+
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(ChannelLimits.OfferTimeout);
+        var refusals = await Task.WhenAll(offered.Select(escrow => escrow.VerifyAsync(deadline.Token))).ConfigureAwait(false);
+        return [.. offered.Where((_, i) => refusals[i] is null).Select(escrow => GetOffer(escrow, wallet))];
     }
 
     /// <summary>Returns a copy of the payment terms, changed to use the token and escrow of the specified chain.</summary>

@@ -26,6 +26,18 @@ internal static class ChannelFaults
     /// <summary>The fault injection point after a paid tool has run and before its result is reported.</summary>
     public const string PayeeServed = "payee.served";
 
+    /// <summary>The fault point after a batch of claims is persisted and before it is submitted to the escrow.</summary>
+    public const string PayeeClaimBegun = "payee.claim-begun";
+
+    /// <summary>The fault point after a batch of claims is final on chain and before the payee persists the result.</summary>
+    public const string PayeeClaimSubmitted = "payee.claim-submitted";
+
+    /// <summary>The fault point after the closing transaction is final on chain and before the payee persists the result.</summary>
+    public const string PayeeCloseSubmitted = "payee.close-submitted";
+
+    /// <summary>The fault point after earnings have reached the payout address and before the payee persists the result.</summary>
+    public const string PayeePayoutSubmitted = "payee.payout-submitted";
+
     // These points are hit right after an event is persisted, before any reply or notification is sent.
     private static readonly Dictionary<Type, string> PointsAfterEvent = new()
     {

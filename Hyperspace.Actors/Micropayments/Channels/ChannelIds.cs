@@ -100,6 +100,10 @@ internal static class ChannelIds
     /// <summary>Returns the ID of a payer that is identified only by its on-chain address: <c>eip155:{chainId}:{0x…}</c>, in lowercase.</summary>
     public static PayerId GetPayerId(ulong chainId, ReadOnlySpan<byte> address) => new($"eip155:{chainId}:{Hex.Encode(address)}");
 
+    /// <summary>Returns an incoming channel as the target of an escrow operation. Only a payer that is a peer can relay a transaction.</summary>
+    public static EscrowTarget ToTarget(ChannelId id, ChannelTerms terms, PayerId payer) =>
+        new(id, terms, payer == GetPayerId(terms.ChainId, terms.Payer.Span) ? null : payer.Value);
+
     /// <summary>
     /// Returns the address that must sign a channel's vouchers: the authorized signer, or the payer if the authorized signer is the zero address.
     /// </summary>

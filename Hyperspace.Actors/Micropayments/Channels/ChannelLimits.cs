@@ -89,6 +89,18 @@ internal static class ChannelLimits
     /// <summary>The delay before a close request is retried when the closing transaction is not yet final on chain.</summary>
     public static readonly TimeSpan CloseRetryDelay = TimeSpan.FromSeconds(15);
 
+    /// <summary>The delay before a failed transfer to the payout address is retried.</summary>
+    public static readonly TimeSpan PayoutRetryDelay = TimeSpan.FromHours(1);
+
+    /// <summary>The age at which a payee claims earnings of any amount.</summary>
+    public static readonly TimeSpan MaxUnclaimedAge = TimeSpan.FromDays(1);
+
+    /// <summary>The interval at which a payee persists the time of its last escrow read, if nothing else changed.</summary>
+    public static readonly TimeSpan ObservationInterval = TimeSpan.FromHours(6);
+
+    /// <summary>The maximum time that a query for payment terms waits for an escrow to be verified, so that a slow chain does not block credit.</summary>
+    public static readonly TimeSpan OfferTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>The timeout for chain queries.</summary>
     public static readonly TimeSpan ChainTimeout = TimeSpan.FromSeconds(10);
 

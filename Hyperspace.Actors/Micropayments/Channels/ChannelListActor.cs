@@ -53,6 +53,7 @@ internal sealed partial class ChannelListActor : JournaledActor
             )
         );
         Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.GetChannels(get.PayerPeerId, get.Currency)])));
+        Command<EarningsCommands.ListOpen>(_ => Sender.Tell(new OpenIncomingChannels([.. _state.OpenPayeeIds])));
         Command<GetChannelTotals>(_ =>
             GetTotalsAsync(_state)
                 .PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}"))

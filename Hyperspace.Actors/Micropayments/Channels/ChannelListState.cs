@@ -52,6 +52,8 @@ internal sealed partial record ChannelListState
 
     public IEnumerable<ChannelId> PayeeIds => Payees.Keys;
 
+    public IEnumerable<ChannelId> OpenPayeeIds => Payees.Where(channel => channel.Value.IsOpen).Select(channel => channel.Key);
+
     /// <summary>
     /// Decides whether to add an outgoing channel to the channel list. Returns either the event to persist or a refusal. Returns neither if the channel is
     /// already in the list.

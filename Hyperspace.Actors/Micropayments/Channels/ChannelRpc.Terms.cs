@@ -12,12 +12,11 @@ internal sealed partial class ChannelRpc
 {
     private async Task<IMessage> TermsAsync(ChannelTermsQuery query, PayerId caller, CancellationToken cancellationToken)
     {
-        if (
-            terms.FirstOrDefault(offered =>
-                (query.ChainId == 0 || offered.ChainId == query.ChainId) && (query.Currency.Length == 0 || offered.Currency == query.Currency)
-            )
-            is not { } found
-        )
+        bool IsRequested(PaymentTerms offered) =>
+            (query.ChainId == 0 || offered.ChainId == query.ChainId) && (query.Currency.Length == 0 || offered.Currency == query.Currency);
+
+        var offers = await AcceptedPaymentTerms.GetOffersAsync(escrows, identity.Wallet.Address, cancellationToken).ConfigureAwait(false);
+        if (terms.Concat(offers).FirstOrDefault(IsRequested) is not { } found)
         {
             return new ChannelTermsReply
             {
@@ -28,7 +27,12 @@ internal sealed partial class ChannelRpc
         }
 
         var currency = Currency.Parse(found.Currency);
-        var reply = new ChannelTermsReply { Terms = found, Binding = identity.Binding };
+        var reply = new ChannelTermsReply
+        {
+            Terms = found,
+            Binding = identity.Binding,
+            Escrows = { offers.Where(IsRequested) },
+        };
         if (query.Channels is { } channelsQuery)
         {
             await AddChannelsAsync(reply, channelsQuery, caller, currency, cancellationToken).ConfigureAwait(false);

@@ -17,6 +17,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="payeeChannels">The shard region of this peer's incoming channels.</param>
 /// <param name="channels">The channel list, which tracks each payer's credit.</param>
 /// <param name="terms">The payment terms that this peer accepts, in order of preference.</param>
+/// <param name="escrows">The escrows in which this peer accepts funded channels.</param>
 /// <param name="identity">The identity of this peer, the payee.</param>
 /// <param name="refunds">Whether failed calls are refunded.</param>
 /// <param name="time">The time provider.</param>
@@ -24,6 +25,7 @@ internal sealed partial class ChannelRpc(
     IActorRef payeeChannels,
     IActorRef channels,
     IReadOnlyList<PaymentTerms> terms,
+    IEscrows escrows,
     PeerIdentity identity,
     bool refunds,
     TimeProvider time

@@ -90,7 +90,14 @@ internal sealed record EscrowTarget(ChannelId Id, ChannelTerms Terms, string? Co
 /// <param name="Channel">The channel.</param>
 /// <param name="Voucher">The payer's voucher. Its signature can be empty if nothing new is claimed.</param>
 /// <param name="TotalMicro">The cumulative amount to claim, at most the voucher's amount. Only the batch domain can claim less.</param>
-internal sealed record EscrowClaim(EscrowTarget Channel, Voucher Voucher, ulong TotalMicro);
+internal sealed record EscrowClaim(EscrowTarget Channel, Voucher Voucher, ulong TotalMicro)
+{
+    /// <summary>The attempt number for <see cref="IEscrow.ClaimAsync"/>, starting at 1. Increase it to retry after a failure.</summary>
+    public int Attempt { get; init; } = 1;
+
+    /// <summary>The unclaimed amount that <see cref="IEscrow.CloseAsync"/> leaves in the channel. Only the batch domain supports a partial refund.</summary>
+    public ulong RemainingMicro { get; init; }
+}
 
 /// <summary>The result of an escrow operation.</summary>
 /// <param name="Refusal">Null if the operation is final. CHANNEL_REFUSED if it failed and can never take effect. PAYMENT_PENDING otherwise.</param>

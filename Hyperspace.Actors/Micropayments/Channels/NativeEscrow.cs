@@ -60,7 +60,7 @@ internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, Re
         var results = await Task.WhenAll(
                 claims.Select(claim =>
                     RunAsync(
-                        $"settle-{claim.Channel.Id}-{claim.Voucher.CumulativeMicro}",
+                        $"settle-{claim.Channel.Id}-{claim.Voucher.CumulativeMicro}{(claim.Attempt > 1 ? $"-{claim.Attempt}" : "")}",
                         EscrowCalls.Settle(ChannelIds.ToBytes(claim.Channel.Id), claim.Voucher.CumulativeMicro, claim.Voucher.Signature.Span)
                     )
                 )

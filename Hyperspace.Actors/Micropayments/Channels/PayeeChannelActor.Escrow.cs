@@ -1,243 +1,238 @@
 using Akka.Actor;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>
-/// The part of the actor that opens, tops up and closes the channel. These operations involve the escrow contract and the actor that tracks all of this peer's
-/// channels.
-/// </summary>
+/// <content>Escrow reads, claims and closing.</content>
 internal sealed partial class PayeeChannelActor
 {
-    private void Open(PayeeChannelCommands.Open open)
-    {
-        if (State.Terms is not null && (!open.RequiresEscrow || State.OnChain))
-        {
-            PersistAndReply(State.Decide(open, _payee.GetMatchingTerms(open.Terms)));
-        }
-        else
-        {
-            ReadEscrow(open, open.Terms);
-        }
-    }
+    private readonly List<IActorRef> _closeWaiters = [];
+    private bool _isClosing;
+    private long _startedReads;
+    private EscrowReading? _newestReading;
 
-    private void Open(PayeeChannelCommands.OpenOnChain open)
-    {
-        if (!ChannelIds.IsValidId(open.ChannelId.Value) || FindTerms(open) is not { } localTerms)
-        {
-            Sender.Tell(new Refusal(ErrorCodes.ChannelRefused, $"This peer does not accept that type of channel on chain {open.ChainId}."));
-        }
-        else if (State.Terms is not null)
-        {
-            PersistAndReply(State.Decide(open, localTerms, null));
-        }
-        else
-        {
-            ReadEscrow(open, new ChannelTerms { ChainId = open.ChainId, Escrow = localTerms.Escrow });
-        }
-    }
+    // Shared by the payments that find the escrow state too old.
+    private Task<EscrowReading>? _staleRead;
 
-    private void TopUp(PayeeChannelCommands.TopUp topUp)
+    private ulong Now => (ulong)_payee.Time.GetUtcNow().ToUnixTimeSeconds();
+
+    private void RegisterEscrowHandlers()
     {
-        var decision = State.Decide(topUp);
-        if (State.OnChain && topUp.DepositMicro > State.DepositMicro)
-        {
-            ReadEscrow(topUp, State.Terms);
-        }
-        else if (decision.Event is null)
-        {
-            PersistAndReply(decision);
-        }
-        else
-        {
-            Admit(topUp, topUp.PayerId, topUp.DepositMicro, null);
-        }
+        Command<PayeeChannelCommands.Refresh>(refresh => ReadEscrow(refresh, State.Terms));
+        Command<EscrowRead>(OnEscrowRead);
+        Command<EarningsCommands.Get>(get => PersistAndReply(State.Decide(get, Now)));
+        Command<EarningsCommands.BeginClaim>(begin => PersistAndReply(State.Decide(begin, Now)));
+        Command<EarningsCommands.EndClaim>(EndClaim);
+        Command<PayeeChannelCommands.Close>(close => PersistAndReply(State.Decide(close, _payee.Self)));
+        Command<PayeeChannelCommands.AwaitClose>(AwaitClose);
+        Command<EscrowResult>(OnCloseTransaction);
+        Command<RetryClose>(_ => CloseInEscrow());
     }
 
     /// <summary>Reads the channel's state from the escrow, and then resumes the command with an <see cref="EscrowRead"/> message.</summary>
-    private void ReadEscrow(object command, ChannelTerms? terms)
-    {
-        if (terms is null || _payee.Chains?.Find(terms.ChainId) is not { } chain || !IsEscrow(chain.Options, terms.Escrow.Span))
-        {
-            Self.Tell(new EscrowRead(command, null), Sender);
-            return;
-        }
+    private void ReadEscrow(object command, ChannelTerms? terms) => Resume(command, StartRead(terms));
 
-        ReadEscrowAsync(chain, terms, command).PipeTo(Self, Sender, success: reply => reply.ToMessage());
+    private void RetryAfterRead(object payment) =>
+        Resume(new StalePayment(payment), _staleRead = _staleRead is { IsCompleted: false } ? _staleRead : StartRead(State.Terms));
+
+    private void Resume(object command, Task<EscrowReading> reading) =>
+        reading.PipeTo(
+            Self,
+            Sender,
+            success: result => new EscrowRead(command, result),
+            failure: e => new EscrowRead(command, new EscrowReading(0, 0, null, new Refusal(ErrorCodes.PeerUnreachable, e.Message)))
+        );
+
+    private Task<EscrowReading> StartRead(ChannelTerms? terms)
+    {
+        var reading = new EscrowReading(++_startedReads, Now, null, null);
+        return terms is not null && _payee.Escrows.Find(terms) is { } escrow
+            ? ReadAsync(escrow, new EscrowTarget(State.ChannelId, terms), reading)
+            : Task.FromResult(reading with { Refusal = State.OnChain ? Escrows.NotConfigured(terms!).Refusal : null });
     }
 
-    private async Task<Reply<EscrowRead>> ReadEscrowAsync(IChainReader chain, ChannelTerms terms, object command)
+    private static async Task<EscrowReading> ReadAsync(IEscrow escrow, EscrowTarget channel, EscrowReading reading)
     {
-        try
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
+        if (escrow.Domain == ChannelDomain.Batch && await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false) is { } unverified)
         {
-            using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
-            return new EscrowRead(
-                command,
-                await chain.GetChannelAsync(terms.Escrow.Memory, ChannelIds.ToBytes(State.ChannelId), deadline.Token).ConfigureAwait(false)
-            );
+            return reading with { Refusal = unverified };
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
-        {
-            return new Refusal(
-                ErrorCodes.PeerUnreachable,
-                $"Could not read the channel from chain {terms.ChainId}. Try again. {(e is IOException ? e.Message : "")}"
-            );
-        }
+
+        var (state, refusal) = await escrow.ReadAsync(channel, deadline.Token).ConfigureAwait(false);
+        return reading with { Escrow = state, Refusal = refusal };
     }
 
     private void OnEscrowRead(EscrowRead read)
     {
+        if (read.Reading.Refusal is { } refusal)
+        {
+            OnReadFailed(read.Command, refusal);
+            return;
+        }
+
+        // Reads can finish out of order, and an older read could restore a deposit that has been refunded.
+        _newestReading = _newestReading?.Number > read.Reading.Number ? _newestReading : read.Reading;
+        var (escrow, at) = (_newestReading.Escrow, _newestReading.At);
+        UpdateTransientState(state =>
+            state with
+            {
+                Escrow = state.Escrow with { ReadAt = at, HasPayoutAddress = state.OnChain && FindPayoutAddress() is not null },
+            }
+        );
+        var observed = read.Command switch
+        {
+            EarningsCommands.EndClaim claim => State.ObserveClaimed(escrow, claim.TransactionHash, at),
+            EscrowResult close => State.ObserveClosed(escrow, close.TransactionHash, at),
+            _ => State.Observe(escrow, at),
+        };
+        if (read.Command is PayeeChannelCommands.Refresh or EarningsCommands.EndClaim)
+        {
+            PersistAndReply(observed);
+            return;
+        }
+
+        Commit(observed.Event, () => { }, _ => { });
         switch (read.Command)
         {
-            case PayeeChannelCommands.Open or PayeeChannelCommands.OpenOnChain when State.Terms is null:
-                var decision = DecideOpening(read.Command, read.Escrow);
-                if (decision.Event is PayeeChannelEvents.Opened opened)
-                {
-                    Admit(read.Command, opened.PayerPeerId, opened.OnChain ? 0 : opened.Terms.DepositMicro, read.Escrow);
-                }
-                else
-                {
-                    PersistAndReply(decision);
-                }
-
+            case EscrowResult:
+                EndCloseAttempt();
+                break;
+            case StalePayment stale:
+                Self.Tell(stale.Command, Sender);
                 break;
             case PayeeChannelCommands.TopUp topUp:
-                Commit(State.Observe(read.Escrow).Event, () => { }, _ => { });
                 PersistAndReply(State.Decide(topUp));
                 break;
-            case PayeeChannelCommands.Open open:
-                Commit(State.Observe(read.Escrow).Event, () => { }, _ => { });
+            default:
+                ResumeOpening(read.Command, escrow);
+                break;
+        }
+    }
+
+    private void OnReadFailed(object command, Refusal refusal)
+    {
+        switch (command)
+        {
+            case EscrowResult:
+                EndCloseAttempt();
+                break;
+            case StalePayment:
                 PersistAndReply(
-                    State.OnChain || !open.RequiresEscrow
-                        ? State.Decide(open, _payee.GetMatchingTerms(open.Terms))
-                        : new PayeeDecision(
-                            null,
-                            new Refusal(
-                                ErrorCodes.ChannelRefused,
-                                "The escrow has no channel with this ID. "
-                                    + "Open the channel in the escrow first, and wait for the transaction to be confirmed."
-                            )
-                        )
+                    State.RefuseVoucher(
+                        null,
+                        ErrorCodes.PeerUnreachable,
+                        $"The payee cannot confirm that the escrow still holds the deposit. Nothing was charged. Try again later. {refusal.Message}"
+                    )
                 );
                 break;
             default:
-                PersistAndReply(State.Observe(read.Escrow));
+                Sender.Tell(refusal);
                 break;
         }
     }
 
-    private PayeeDecision DecideOpening(object command, EscrowChannel? escrow) =>
-        command is PayeeChannelCommands.Open open
-            ? State.Decide(open, _payee.GetMatchingTerms(open.Terms), escrow)
-            : State.Decide((PayeeChannelCommands.OpenOnChain)command, FindTerms((PayeeChannelCommands.OpenOnChain)command)!, escrow);
-
-    /// <summary>
-    /// Asks the channel list actor to reserve part of the payer's credit, and then executes the command. The channel list actor decides whether enough credit
-    /// is left, because it tracks all of the payer's channels.
-    /// </summary>
-    private void Admit(object command, PayerId payer, ulong creditMicro, EscrowChannel? escrow)
+    private void EndClaim(EarningsCommands.EndClaim end)
     {
-        var currency = Currency.Parse(
-            State.Terms?.Currency
-                ?? command switch
-                {
-                    PayeeChannelCommands.Open open => open.Terms.Currency,
-                    PayeeChannelCommands.OpenOnChain open => FindTerms(open)!.Currency,
-                    _ => Currency.Usdc.Code,
-                }
-        );
-        var (admit, admitted) = (
-            new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, new Amount(creditMicro, currency))
-            {
-                MustBeFirst = command is PayeeChannelCommands.Open { MustBeFirst: true },
-            },
-            new Admitted(command, escrow)
-        );
-        var admitting = creditMicro > 0 && _payee.Quotas.IsStranger(payer.Value) ? AdmitStrangerAsync(admit, admitted) : AdmitAsync(admit, admitted);
-        admitting.PipeTo(Self, Sender, success: reply => reply.ToMessage());
-    }
-
-    private async Task<Reply<Admitted>> AdmitAsync(object admit, Admitted admitted)
-    {
-        try
+        if (end.Refusal is null)
         {
-            return await _registry.Get<ActorKeys.Channels>().Ask<object>(admit, ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal refusal
-                ? refusal
-                : admitted;
+            ReadEscrow(end, State.Terms);
         }
-        catch (AskTimeoutException)
+        else if (end.Refusal.Code == ErrorCodes.ChannelRefused && State.Escrow.Claim is not null)
         {
-            return new Refusal(ErrorCodes.Timeout, "The actor that tracks this peer's payment channels did not respond in time. Try again.");
+            CommitAndReply(new PayeeChannelEvents.ClaimEnded(end.Refusal.Message), State.ToView());
+        }
+        else
+        {
+            SetPendingError(end.Refusal);
+            PersistAndReply(State.Decide(new PayeeChannelCommands.Get(end.ChannelId, null)));
         }
     }
 
-    private PaymentTerms? FindTerms(PayeeChannelCommands.OpenOnChain open) =>
-        _payee.Chains?.Find(open.ChainId) is { Options: var chain } && (open.Domain == ChannelDomain.Native ? chain.Escrow : chain.LegacyEscrow) is { } escrow
-            ? AcceptedPaymentTerms.GetTerms(_payee.Terms[0], chain, escrow)
-            : null;
+    // Not persisted, because a pending operation is repeated for as long as the problem lasts.
+    private void SetPendingError(Refusal pending) => UpdateTransientState(state => state with { Escrow = state.Escrow with { Error = pending.Message } });
 
-    private static bool IsEscrow(ChainOptions chain, ReadOnlySpan<byte> escrow) =>
-        (chain.Escrow is { } native && native.Span.SequenceEqual(escrow)) || (chain.LegacyEscrow is { } legacy && legacy.Span.SequenceEqual(escrow));
+    private void AwaitClose(PayeeChannelCommands.AwaitClose wait)
+    {
+        if (_isClosing && _closeWaiters.Count < ChannelLimits.MaxWaitingStreams)
+        {
+            _closeWaiters.Add(Sender);
+        }
+        else
+        {
+            PersistAndReply(State.Decide(new PayeeChannelCommands.Get(wait.ChannelId, null)));
+        }
+    }
 
-    /// <summary>Submits the final voucher to the escrow for payout. Calling this method again does not send a second transaction.</summary>
+    /// <summary>Submits the final claim to the escrow. Calling this method again does not send a second transaction.</summary>
     private void CloseInEscrow()
     {
-        if (State is { Phase: ChannelPhase.Closing, OnChain: true, CloseError: null, Terms: { } terms } && !_isClosing)
+        if (State is not { Phase: ChannelPhase.Closing, OnChain: true, CloseError: null, Terms: { } terms } || _isClosing)
         {
-            _isClosing = true;
-            CloseAsync(terms, State).PipeTo(Self, failure: e => new CloseTransactionEnded(new Refusal(ErrorCodes.PaymentPending, e.Message)));
+            return;
         }
+
+        _isClosing = true;
+        var claim = State.GetFinalClaim();
+
+        // A refund is signed only together with the full claim. If the deposit was misreported as too low, a refund would give away the rest of the earnings.
+        var closing =
+            _payee.Escrows.Find(terms) is not { } escrow ? Task.FromResult(Escrows.NotConfigured(terms))
+            : claim.TotalMicro < State.FinalMicro ? escrow.ClaimAsync([claim with { Attempt = State.ClosingAttempts }])
+            : escrow.CloseAsync(claim, State.ClosingAttempts);
+        closing.PipeTo(Self, failure: e => new EscrowResult(new Refusal(ErrorCodes.PaymentPending, e.Message)));
     }
 
-    private async Task<CloseTransactionEnded> CloseAsync(ChannelTerms terms, PayeeChannelState state)
+    private void OnCloseTransaction(EscrowResult result)
     {
-        var voucher = new Voucher { CumulativeMicro = state.FinalMicro, Signature = state.FinalSignature };
-        var claim = new EscrowClaim(new EscrowTarget(state.ChannelId, terms), voucher, state.FinalMicro);
-        var result = _payee.Escrows.Find(terms) is { } escrow
-            ? await escrow.CloseAsync(claim, state.ClosingAttempts).ConfigureAwait(false)
-            : Escrows.NotConfigured(terms);
-        return new CloseTransactionEnded(result.Refusal);
-    }
-
-    private void OnCloseTransaction(CloseTransactionEnded ended)
-    {
-        _isClosing = false;
-        if (ended.Refusal is null)
+        if (result.Refusal is null)
         {
-            ReadEscrow(new PayeeChannelCommands.Refresh(State.ChannelId), State.Terms);
+            ChannelFaults.Hit(ChannelFaults.PayeeCloseSubmitted);
+            ReadEscrow(result, State.Terms);
+            return;
         }
-        else if (ended.Refusal.Code == ErrorCodes.ChannelRefused)
+
+        if (result.IsFailed && State.Phase == ChannelPhase.Closing)
         {
             // The payer may have withdrawn in the meantime. Reading the escrow detects that case.
             Commit(
-                new PayeeChannelEvents.ClosingFailed(ended.Refusal.Message),
-                () => ReadEscrow(new PayeeChannelCommands.Refresh(State.ChannelId), State.Terms),
+                new PayeeChannelEvents.ClosingFailed(result.Refusal.Message),
+                () => Self.Tell(new PayeeChannelCommands.Refresh(State.ChannelId), ActorRefs.Nobody),
                 _ => { }
             );
         }
         else
         {
-            Timers.StartSingleTimer(nameof(RetryClose), new RetryClose(), ChannelLimits.CloseRetryDelay);
+            SetPendingError(result.Refusal);
         }
+
+        EndCloseAttempt();
     }
 
-    /// <summary>
-    /// A message with the outcome of the transaction that closes the channel. A null refusal means that the transaction succeeded and is final.
-    /// </summary>
-    private sealed record CloseTransactionEnded(Refusal? Refusal);
+    private void EndCloseAttempt()
+    {
+        _isClosing = false;
+        if (State is { Phase: ChannelPhase.Closing, CloseError: null })
+        {
+            Timers.StartSingleTimer(nameof(RetryClose), new RetryClose(), ChannelLimits.CloseRetryDelay);
+        }
+
+        var (waiters, view) = (_closeWaiters.ToList(), State.ToView());
+        _closeWaiters.Clear();
+        Commit(null, () => waiters.ForEach(waiter => waiter.Tell(view)), failure => waiters.ForEach(waiter => waiter.Tell(failure)));
+    }
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
 
-    /// <summary>A message with the channel's state as read from the escrow, together with the command that is waiting for it.</summary>
-    private sealed record EscrowRead(object Command, EscrowChannel? Escrow);
+    /// <summary>A payment that waits for the escrow to be read.</summary>
+    private sealed record StalePayment(object Command);
 
-    /// <summary>A message that reports that a request to open or top up the channel was approved by the actor that tracks all channels.</summary>
-    private sealed record Admitted(object Command, EscrowChannel? Escrow);
+    /// <summary>The result of an escrow read, with the read's sequence number and its start time in Unix seconds.</summary>
+    private sealed record EscrowReading(long Number, ulong At, EscrowChannel? Escrow, Refusal? Refusal);
+
+    /// <summary>A message with the result of an escrow read, together with the command that is waiting for it.</summary>
+    private sealed record EscrowRead(object Command, EscrowReading Reading);
 }

@@ -30,6 +30,12 @@ internal sealed partial class PayeeChannelActor
     /// <param name="nextMicro">An amount that is not spent yet, but that the credit allowance must cover.</param>
     private void Charge(object command, PayeeDecision decision, ulong nextMicro = 0)
     {
+        if (decision.Event is not null && State.OnChain && State.IsStale(Now))
+        {
+            RetryAfterRead(command);
+            return;
+        }
+
         if (decision.Reply is not VoucherAccepted || !UsesStrangerCredit)
         {
             PersistAndReply(decision);

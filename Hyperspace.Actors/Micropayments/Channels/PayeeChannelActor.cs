@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
@@ -15,15 +14,20 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The dependencies that all payee channel actors of a peer share.</summary>
 /// <param name="Self">This peer's ID, which is also authorized to close a channel.</param>
 /// <param name="Terms">The payment terms that this peer accepts, in order of preference.</param>
-/// <param name="Chains">The configured chains, or null if there are none.</param>
 /// <param name="Escrows">The escrows that hold the deposits of funded channels.</param>
 /// <param name="Quotas">The daily quotas, which limit the credit of strangers.</param>
-internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, IEscrows Escrows, DailyQuotas Quotas)
+/// <param name="Time">The time provider.</param>
+internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IEscrows Escrows, DailyQuotas Quotas, TimeProvider Time)
 {
     /// <summary>Returns this peer's payment terms that match a channel's token, escrow and chain. Returns the preferred terms if none match.</summary>
     public PaymentTerms GetMatchingTerms(ChannelTerms terms) =>
-        Terms.FirstOrDefault(offered => offered.Token.Equals(terms.Token) && offered.Escrow.Equals(terms.Escrow) && offered.ChainId == terms.ChainId)
-        ?? Terms[0];
+        Escrows.Find(terms) is { Domain: not ChannelDomain.Legacy } escrow
+            ? GetOffer(escrow)
+            : Terms.FirstOrDefault(offered => offered.Token.Equals(terms.Token) && offered.Escrow.Equals(terms.Escrow) && offered.ChainId == terms.ChainId)
+                ?? Terms[0];
+
+    /// <summary>Returns the terms on which this peer accepts channels in an escrow.</summary>
+    public PaymentTerms GetOffer(IEscrow escrow) => AcceptedPaymentTerms.GetOffer(escrow, Terms[0].Payee.Memory);
 }
 
 /// <summary>
@@ -37,8 +41,8 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     private static readonly TimeSpan UnknownChannelTimeout = TimeSpan.FromSeconds(10);
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PayeeContext _payee;
-    private bool _isClosing;
     private BalanceWaiters? _waiters;
+    private ulong _reportedLostMicro;
 
     public PayeeChannelActor(ChannelId channelId, PayeeContext payee, IReadOnlyActorRegistry registry)
         : base(
@@ -64,14 +68,9 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         Command<VoidInMemory>(Resolve);
         Command<PayeeChannelCommands.Get>(get => PersistAndReply(State.Decide(get)));
         Command<PayeeChannelCommands.GetHighestVoucher>(get => PersistAndReply(State.Decide(get)));
-        Command<PayeeChannelCommands.Open>(Open);
-        Command<PayeeChannelCommands.OpenOnChain>(Open);
-        Command<PayeeChannelCommands.TopUp>(TopUp);
-        Command<PayeeChannelCommands.Refresh>(refresh => ReadEscrow(refresh, State.Terms));
-        Command<PayeeChannelCommands.Close>(close => PersistAndReply(State.Decide(close, _payee.Self)));
-        Command<CloseTransactionEnded>(OnCloseTransaction);
-        Command<RetryClose>(_ => CloseInEscrow());
-        Command<EscrowRead>(OnEscrowRead);
+        RegisterOpeningHandlers();
+        RegisterEscrowHandlers();
+        RegisterPayoutHandlers();
         Command<Admitted>(admitted =>
             PersistAndReply(
                 admitted.Command switch
@@ -87,19 +86,20 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     protected override int TrackedRequestCount => State.Requests.Count;
 
-    protected override bool IsIdle => _waiters is not { Count: > 0 } && !State.HasRunningCalls;
+    protected override bool IsIdle => _waiters is not { Count: > 0 } && !State.HasRunningCalls && !_isClosing && State.Escrow.PayoutDueMicro == 0;
 
     // Any peer can query a nonexistent channel, so such an entity is passivated quickly.
     protected override void OnRecovered()
     {
         UpdateTransientState(state => state with { IsRecovered = true });
         Context.SetReceiveTimeout(State.Terms is null ? UnknownChannelTimeout : IdleTimeout);
-        if (State.Phase == ChannelPhase.Closed)
-        {
-            ReleaseCredit();
-        }
-
+        _reportedLostMicro = State.Escrow.LostMicro;
+        ReleaseCredit();
         CloseInEscrow();
+        if (State.Escrow.PayoutDueMicro > 0)
+        {
+            Self.Tell(new RetryPayout());
+        }
     }
 
     protected override void OnHandOff()
@@ -146,6 +146,19 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 Log.Info("Incoming channel {0} closed; settled {1}", State.ChannelId, ToAmount(closed.SettledMicro));
                 ReleaseCredit();
                 break;
+            case PayeeChannelEvents.EscrowObserved seen:
+                if (seen.LostMicro > _reportedLostMicro)
+                {
+                    Log.Warning("The escrow no longer holds {0} of unclaimed earnings on channel {1}", ToAmount(seen.LostMicro), State.ChannelId);
+                }
+
+                _reportedLostMicro = seen.LostMicro;
+                if (seen.IsForwarded)
+                {
+                    Self.Tell(new RetryPayout());
+                }
+
+                break;
             case PayeeChannelEvents.ClosingBegun:
                 CloseInEscrow();
                 break;
@@ -171,11 +184,19 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     private Amount ToAmount(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));
 
-    /// <summary>Releases the part of the payer's credit that was reserved for this channel. The amount that the payer spent on credit remains a debt.</summary>
-    private void ReleaseCredit() =>
-        _registry
-            .Get<ActorKeys.Channels>()
-            .Tell(new ChannelListCommands.ReleasePayee(State.ChannelId, State.OnChain ? 0 : State.SettledMicro), ActorRefs.NoSender);
+    /// <summary>
+    /// Releases the part of the payer's credit that was reserved for a closed channel. The amount that the payer spent on credit remains a debt. A channel with
+    /// earnings to forward stays listed as open, so that the watcher starts its actor after a restart.
+    /// </summary>
+    private void ReleaseCredit()
+    {
+        if (State is { Phase: ChannelPhase.Closed, Escrow.PayoutDueMicro: 0 })
+        {
+            _registry
+                .Get<ActorKeys.Channels>()
+                .Tell(new ChannelListCommands.ReleasePayee(State.ChannelId, State.OnChain ? 0 : State.SettledMicro), ActorRefs.NoSender);
+        }
+    }
 
     private void PersistAndReply(PayeeDecision decision)
     {

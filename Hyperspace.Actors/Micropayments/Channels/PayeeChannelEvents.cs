@@ -14,7 +14,11 @@ internal static class PayeeChannelEvents
     /// <param name="OnChain">Whether an escrow holds the deposit. If false, the channel is a credit channel.</param>
     /// <param name="DepositMicro">The deposit in the escrow for an on-chain channel, or 0 if the deposit in the terms applies.</param>
     /// <param name="SettledMicro">The amount that was settled before this peer first saw the channel.</param>
-    public sealed record Opened(PayerId PayerPeerId, ChannelTerms Terms, bool OnChain = false, ulong DepositMicro = 0, ulong SettledMicro = 0);
+    public sealed record Opened(PayerId PayerPeerId, ChannelTerms Terms, bool OnChain = false, ulong DepositMicro = 0, ulong SettledMicro = 0)
+    {
+        /// <summary>The amount that counts as already spent. An x402 client resumes its vouchers from the amount that was claimed.</summary>
+        public ulong InitialSpentMicro => Terms.Domain == (uint)ChannelDomain.Batch ? SettledMicro : 0;
+    }
 
     /// <summary>A voucher was accepted, and its request can be served.</summary>
     /// <param name="RequestId">The request ID, or an empty string if the voucher only adds to the balance.</param>
@@ -71,12 +75,50 @@ internal static class PayeeChannelEvents
     /// An event that records a channel's state as read from the escrow contract. It holds the deposit, the settled amount, and the time at which the payer
     /// asked to close the channel. The time is in Unix seconds, or 0 if the payer has not asked.
     /// </summary>
-    public sealed record EscrowObserved(ulong DepositMicro, ulong SettledMicro, ulong CloseRequestedAt);
+    public sealed record EscrowObserved(ulong DepositMicro, ulong SettledMicro, ulong CloseRequestedAt)
+    {
+        /// <summary>The local time of the read, in Unix seconds, or 0 in a legacy event.</summary>
+        public ulong At { get; init; }
+
+        /// <summary>The time from which the payer can withdraw, in Unix seconds, or 0 if unknown or if no withdrawal is pending.</summary>
+        public ulong WithdrawableAt { get; init; }
+
+        /// <summary>The total spent that the escrow no longer holds. The amount falls again if the deposit returns.</summary>
+        public ulong LostMicro { get; init; }
+
+        /// <summary>Whether newly settled earnings arrived in the wallet and must be forwarded to the payout address.</summary>
+        public bool IsForwarded { get; init; }
+
+        /// <summary>The hash of the transaction that caused the change, or null if unknown.</summary>
+        public string? TransactionHash { get; init; }
+    }
+
+    /// <summary>A claim is about to be submitted. The claim is repeated until it ends, also after a crash.</summary>
+    /// <param name="TotalMicro">The cumulative amount to claim.</param>
+    /// <param name="VoucherMicro">The cumulative amount of the voucher that proves the claim.</param>
+    /// <param name="Signature">The voucher's signature.</param>
+    public sealed record ClaimBegun(ulong TotalMicro, ulong VoucherMicro, ByteString Signature);
+
+    /// <summary>The claim in flight was paid out, or failed with the specified error.</summary>
+    public sealed record ClaimEnded(string? Error);
+
+    /// <summary>A transfer of claimed earnings from the wallet to the payout address (<c>0x…</c>) is about to be submitted.</summary>
+    public sealed record PayoutBegun(ulong AmountMicro, string To);
+
+    /// <summary>The transfer to the payout address ended, and the specified amount is no longer due. The amount is 0 if the transfer failed.</summary>
+    public sealed record PayoutEnded(ulong AmountMicro);
+
+    /// <summary>The refund of an x402 client's channel is final, and the channel accepts vouchers again.</summary>
+    public sealed record Reopened;
 
     /// <summary>The channel started closing with the specified final amount. No further vouchers are accepted.</summary>
-    /// <param name="FinalMicro">The cumulative amount of the final voucher.</param>
-    /// <param name="Signature">The signature of the final voucher, or empty if there is nothing to claim.</param>
-    public sealed record ClosingBegun(ulong FinalMicro, ByteString Signature);
+    /// <param name="FinalMicro">The cumulative amount to settle.</param>
+    /// <param name="Signature">The signature of the final voucher. Empty if there is nothing to claim. The batch domain uses the highest voucher.</param>
+    public sealed record ClosingBegun(ulong FinalMicro, ByteString Signature)
+    {
+        /// <summary>The unspent amount that a partial refund leaves in the channel.</summary>
+        public ulong RemainingMicro { get; init; }
+    }
 
     /// <summary>The escrow rejected the transaction that closes the channel. The transaction is retried on the next close request.</summary>
     public sealed record ClosingFailed(string Reason);

@@ -77,13 +77,45 @@ internal static class PayeeChannelJournal
                         DepositMicro = e.DepositMicro,
                         SettledMicro = e.SettledMicro,
                         CloseRequestedAt = e.CloseRequestedAt,
+                        At = e.At,
+                        Forwarded = e.IsForwarded,
+                        WithdrawableAt = e.WithdrawableAt,
+                        LostMicro = e.LostMicro,
+                        TransactionHash = e.TransactionHash ?? "",
                     },
-                m => new(m.DepositMicro, m.SettledMicro, m.CloseRequestedAt)
+                m =>
+                    new(m.DepositMicro, m.SettledMicro, m.CloseRequestedAt)
+                    {
+                        At = m.At,
+                        IsForwarded = m.Forwarded,
+                        WithdrawableAt = m.WithdrawableAt,
+                        LostMicro = m.LostMicro,
+                        TransactionHash = ChannelJournal.NullIfEmpty(m.TransactionHash),
+                    }
             )
+            .Map<PayeeChannelEvents.ClaimBegun, Journal.ClaimBegun>("claim-begun:1", ToMessage, ToRecord)
+            .Map<PayeeChannelEvents.ClaimEnded, Journal.ClaimEnded>(
+                "claim-ended:1",
+                e => new() { Error = e.Error ?? "" },
+                m => new(ChannelJournal.NullIfEmpty(m.Error))
+            )
+            .Map<PayeeChannelEvents.PayoutBegun, Journal.PayoutBegun>(
+                "payout-begun:1",
+                e => new() { AmountMicro = e.AmountMicro, To = e.To },
+                m => new(m.AmountMicro, m.To)
+            )
+            .Map<PayeeChannelEvents.PayoutEnded, Journal.PayoutEnded>("payout-ended:1", e => new() { AmountMicro = e.AmountMicro }, m => new(m.AmountMicro))
+            .Map<PayeeChannelEvents.Reopened, Journal.ChannelReopened>("channel-reopened:1", _ => new(), _ => new())
             .Map<PayeeChannelEvents.ClosingBegun, Journal.ClosingBegun>(
                 "closing-begun:1",
-                e => new() { FinalMicro = e.FinalMicro, Signature = e.Signature },
-                m => new(m.FinalMicro, m.Signature)
+                e =>
+                    new()
+                    {
+                        FinalMicro = e.FinalMicro,
+                        Signature = e.Signature,
+                        RemainingMicro = e.RemainingMicro,
+                    },
+                m => new(m.FinalMicro, m.Signature) { RemainingMicro = m.RemainingMicro }
             )
             .Map<PayeeChannelEvents.ClosingFailed, Journal.ClosingFailed>("closing-failed:1", e => new() { Reason = e.Reason }, m => new(m.Reason))
             .Map<PayeeChannelEvents.Closed, Journal.ChannelClosed>(
@@ -106,6 +138,58 @@ internal static class PayeeChannelJournal
             .Map<PayeeChannelEvents.Delivered, Journal.RequestDelivered>("request-delivered:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
             .Map<PayeeChannelEvents.Voided, Journal.RequestVoided>("request-voided:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
             .Map<PayeeChannelSnapshot, Journal.PayeeSnapshot>("payee-snapshot:1", ToMessage, ToRecord);
+
+    private static Journal.ClaimBegun ToMessage(PayeeChannelEvents.ClaimBegun claim) =>
+        new()
+        {
+            TotalMicro = claim.TotalMicro,
+            VoucherMicro = claim.VoucherMicro,
+            Signature = claim.Signature,
+        };
+
+    private static PayeeChannelEvents.ClaimBegun ToRecord(Journal.ClaimBegun m) => new(m.TotalMicro, m.VoucherMicro, m.Signature);
+
+    private static Journal.PayeeEscrow ToMessage(PayeeEscrowState escrow) =>
+        new()
+        {
+            ObservedAt = escrow.ObservedAt,
+            WithdrawableAt = escrow.WithdrawableAt,
+            UnclaimedSince = escrow.UnclaimedSince,
+            ActiveAt = escrow.ActiveAt,
+            ChargedMicro = escrow.ChargedMicro,
+            MaxDepositMicro = escrow.MaxDepositMicro,
+            RemainingMicro = escrow.RemainingMicro,
+            LostMicro = escrow.LostMicro,
+            Claim = escrow.Claim is { } claim ? ToMessage(claim) : null,
+            FailedClaims = (uint)escrow.FailedClaims,
+            MaxSettledMicro = escrow.MaxSettledMicro,
+            PayoutDueMicro = escrow.PayoutDueMicro,
+            Payout = escrow.Payout is { } payout ? new() { AmountMicro = payout.AmountMicro, To = payout.To } : null,
+            Payouts = (uint)escrow.Payouts,
+            Error = escrow.Error ?? "",
+            TransactionHash = escrow.TransactionHash ?? "",
+        };
+
+    private static PayeeEscrowState ToRecord(Journal.PayeeEscrow m) =>
+        new()
+        {
+            ObservedAt = m.ObservedAt,
+            WithdrawableAt = m.WithdrawableAt,
+            UnclaimedSince = m.UnclaimedSince,
+            ActiveAt = m.ActiveAt,
+            ChargedMicro = m.ChargedMicro,
+            MaxDepositMicro = m.MaxDepositMicro,
+            RemainingMicro = m.RemainingMicro,
+            LostMicro = m.LostMicro,
+            Claim = m.Claim is { } claim ? ToRecord(claim) : null,
+            FailedClaims = (int)m.FailedClaims,
+            MaxSettledMicro = m.MaxSettledMicro,
+            PayoutDueMicro = m.PayoutDueMicro,
+            Payout = m.Payout is { } payout ? new(payout.AmountMicro, payout.To) : null,
+            Payouts = (int)m.Payouts,
+            Error = ChannelJournal.NullIfEmpty(m.Error),
+            TransactionHash = ChannelJournal.NullIfEmpty(m.TransactionHash),
+        };
 
     private static Journal.PayeeSnapshot ToMessage(PayeeChannelSnapshot snapshot)
     {
@@ -132,6 +216,7 @@ internal static class PayeeChannelJournal
             ClosingAttempts = (uint)state.ClosingAttempts,
             CallRefundsMicro = state.CallRefundsMicro,
             ServedMicro = state.ServedMicro,
+            Escrow = state.OnChain ? ToMessage(state.Escrow) : null,
             Requests =
             {
                 state.Requests.OldestFirst.Select(r => new Journal.PayeeRequest
@@ -170,6 +255,7 @@ internal static class PayeeChannelJournal
                 ClosingAttempts = (int)m.ClosingAttempts,
                 CallRefundsMicro = m.CallRefundsMicro,
                 ServedMicro = m.ServedMicro,
+                Escrow = m.Escrow is { } escrow ? ToRecord(escrow) : PayeeEscrowState.Empty,
                 AcceptedMicro = m.AcceptedMicro,
                 SpentMicro = m.SpentMicro,
                 Vouchers = m.Vouchers,

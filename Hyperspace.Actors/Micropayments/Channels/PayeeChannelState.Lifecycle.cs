@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -8,9 +9,12 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Opening, top-ups, escrow updates and closing.</content>
+/// <content>Opening, top-ups and closing.</content>
 internal sealed partial record PayeeChannelState
 {
+    public const string NotInEscrow =
+        "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.";
+
     /// <summary>Decides whether to open a channel at a payer's request.</summary>
     /// <param name="open">The payer's request.</param>
     /// <param name="localTerms">This peer's terms for the requested token, escrow and chain.</param>
@@ -30,6 +34,66 @@ internal sealed partial record PayeeChannelState
         }
 
         var opened = new PayeeChannelEvents.Opened(open.PayerPeerId, open.Terms.Clone(), escrow is not null, GetDeposit(escrow), GetSettled(escrow));
+
+        // The offer may have changed after the payer deposited. Without a refund, the payer would wait for the whole withdrawal delay.
+        return ValidateOffer(open.Terms, localTerms) is { } mismatch
+            ? new PayeeDecision(
+                new ChannelBatch([opened, new PayeeChannelEvents.ClosingBegun(opened.SettledMicro, ByteString.Empty)]),
+                new Refusal(ErrorCodes.ChannelRefused, $"{mismatch} This peer is refunding the deposit.")
+            )
+            : new PayeeDecision(opened, Apply(opened).ToView());
+    }
+
+    /// <summary>Returns a refusal if an x402 client's channel is invalid regardless of its state in the escrow. Otherwise returns null.</summary>
+    /// <param name="open">The client's channel.</param>
+    /// <param name="localTerms">This peer's terms for the requested token, escrow and chain.</param>
+    public Refusal? Validate(PayeeChannelCommands.OpenBatch open, PaymentTerms localTerms) =>
+        open.Terms switch
+        {
+            var terms when terms.Domain != (uint)ChannelDomain.Batch || !HasThisId(terms) => new(
+                ErrorCodes.ChannelRefused,
+                "The channel ID does not match the channel's configuration."
+            ),
+            var terms when Terms is null && (ValidateTerms(terms, localTerms) ?? ValidateOffer(terms, localTerms)) is { } error => new(
+                ErrorCodes.ChannelRefused,
+                error
+            ),
+            var terms when !new VoucherVerifier(ChannelIds.ToBytes(ChannelId), terms).IsSigned(open.Voucher) => new(
+                ErrorCodes.PaymentBadSignature,
+                "The voucher is not signed by the channel's payerAuthorizer."
+            ),
+            _ => null,
+        };
+
+    /// <summary>Decides whether to accept an x402 client's channel.</summary>
+    /// <param name="open">The client's channel.</param>
+    /// <param name="localTerms">This peer's terms for the requested token, escrow and chain.</param>
+    /// <param name="escrow">The channel's state in the escrow, or null if the escrow has no such channel.</param>
+    public PayeeDecision Decide(PayeeChannelCommands.OpenBatch open, PaymentTerms localTerms, EscrowChannel? escrow)
+    {
+        if (Validate(open, localTerms) is { } invalid)
+        {
+            return new PayeeDecision(null, invalid);
+        }
+
+        if (Terms is not null)
+        {
+            return new PayeeDecision(null, ToView());
+        }
+
+        if ((escrow is null ? NotInEscrow : Validate(escrow, localTerms.Payee.Span, localTerms.Token.Span)) is { } error)
+        {
+            return Refuse(ErrorCodes.ChannelRefused, error);
+        }
+
+        var terms = new ChannelTerms(open.Terms) { DepositMicro = GetDeposit(escrow), Currency = localTerms.Currency };
+        var opened = new PayeeChannelEvents.Opened(
+            ChannelIds.GetPayerId(terms.ChainId, terms.Payer.Span),
+            terms,
+            OnChain: true,
+            terms.DepositMicro,
+            GetSettled(escrow)
+        );
         return new PayeeDecision(opened, Apply(opened).ToView());
     }
 
@@ -121,33 +185,6 @@ internal sealed partial record PayeeChannelState
         return new PayeeDecision(raised, Apply(raised).ToView());
     }
 
-    /// <summary>
-    /// Decides how the channel changes after its state is read from the escrow. A null argument means that the escrow has no such channel, for example after a
-    /// chain reorganization.
-    /// </summary>
-    public PayeeDecision Observe(EscrowChannel? escrow)
-    {
-        if (Terms is null)
-        {
-            return NotFound();
-        }
-
-        if (Phase == ChannelPhase.Closed || (escrow is null && !OnChain))
-        {
-            return new PayeeDecision(null, ToView());
-        }
-
-        var seen = new PayeeChannelEvents.EscrowObserved(GetDeposit(escrow), GetSettled(escrow), escrow?.CloseRequestedAt ?? 0);
-        var changed = !OnChain || seen.DepositMicro != DepositMicro || seen.SettledMicro != SettledMicro || seen.CloseRequestedAt != CloseRequestedAt;
-        if (escrow is { Finalized: true })
-        {
-            var end = new ChannelBatch([seen, new PayeeChannelEvents.Closed(seen.SettledMicro, seen.DepositMicro - seen.SettledMicro)]);
-            return new PayeeDecision(end, Apply(end).ToView());
-        }
-
-        return changed ? new PayeeDecision(seen, Apply(seen).ToView()) : new PayeeDecision(null, ToView());
-    }
-
     /// <param name="close">The close request.</param>
     /// <param name="self">This peer's ID. Only this peer can close the channel without a final voucher.</param>
     public PayeeDecision Decide(PayeeChannelCommands.Close close, PayerId self)
@@ -172,7 +209,9 @@ internal sealed partial record PayeeChannelState
             );
         }
 
-        var (final, signature) = (OnChain ? AcceptedMicro : SpentMicro, HighestSignature);
+        // Only our own escrow pays the full signed amount. Credit and the batch escrow settle the amount spent.
+        var paysVoucher = OnChain && !IsBatch;
+        var (final, signature) = Phase == ChannelPhase.Closing ? (FinalMicro, FinalSignature) : (paysVoucher ? AcceptedMicro : MinFinalMicro, HighestSignature);
         if (close.FinalVoucher is { } voucher)
         {
             if (Validate(voucher, requestId: null) is { } invalidSignature)
@@ -191,13 +230,13 @@ internal sealed partial record PayeeChannelState
                 );
             }
 
-            if (voucher.CumulativeMicro > DepositMicro)
+            if (voucher.CumulativeMicro > DepositMicro && !IsBatch)
             {
                 return RefuseOverDeposit(null, voucher.CumulativeMicro);
             }
 
-            // The escrow pays the full signed amount, so the payer must have seen every refund. A credit channel settles only the amount spent.
-            if (OnChain && close.CallRefundsMicro < CallRefundsMicro && voucher.CumulativeMicro > MinFinalMicro)
+            // The payer must have seen every refund before it signs an amount that is paid in full.
+            if (paysVoucher && close.CallRefundsMicro < CallRefundsMicro && voucher.CumulativeMicro > MinFinalMicro)
             {
                 return RefuseVoucher(
                     null,
@@ -208,11 +247,16 @@ internal sealed partial record PayeeChannelState
                 );
             }
 
-            (final, signature) = (OnChain ? voucher.CumulativeMicro : MinFinalMicro, voucher.Signature);
+            (final, signature) = (paysVoucher ? voucher.CumulativeMicro : MinFinalMicro, voucher.Signature);
         }
 
+        var remaining =
+            Phase == ChannelPhase.Closing ? Escrow.RemainingMicro
+            : IsReusable && close.RefundMicro is { } refund ? Subtract(Subtract(DepositMicro, final), refund)
+            : 0;
+        var begun = new PayeeChannelEvents.ClosingBegun(final, signature) { RemainingMicro = remaining };
+
         // A credit channel needs no transaction, so it closes immediately.
-        var begun = new PayeeChannelEvents.ClosingBegun(final, signature);
         object evt = OnChain ? begun : new ChannelBatch([begun, new PayeeChannelEvents.Closed(final, DepositMicro - final)]);
         return new PayeeDecision(evt, Apply(evt).ToView());
     }
@@ -238,10 +282,34 @@ internal sealed partial record PayeeChannelState
             _ => null,
         };
 
+    private static string? ValidateTerms(ChannelTerms terms, PaymentTerms localTerms) =>
+        terms switch
+        {
+            _ when !terms.Payee.Equals(localTerms.Payee) => "The payee's address does not match this peer's wallet.",
+            _ when !terms.Token.Equals(localTerms.Token) || !terms.Escrow.Equals(localTerms.Escrow) || terms.ChainId != localTerms.ChainId =>
+                "The token, escrow and chain must match this peer's payment terms.",
+            _ when terms.Domain != localTerms.Domain =>
+                "Vouchers must be signed with the EIP-712 domain in this peer's payment terms. Peers cannot use the legacy domain.",
+
+            // Without an authorizer, the escrow asks a contract wallet to validate each voucher, and that wallet could disown it later.
+            _ when terms.Domain == (uint)ChannelDomain.Batch && !terms.AuthorizedSigner.Span.ContainsAnyExcept((byte)0) =>
+                "The channel's payerAuthorizer is the zero address. Set it to the address that signs the vouchers.",
+            _ => null,
+        };
+
+    private static string? ValidateOffer(ChannelTerms terms, PaymentTerms localTerms) =>
+        !terms.Receiver.Equals(localTerms.Receiver)
+            ? $"The channel's receiver is {Hex.Encode(terms.Receiver.Span)}, but must be {Hex.Encode(localTerms.Receiver.Span)}."
+        : terms.WithdrawDelaySeconds < localTerms.WithdrawDelaySeconds
+            ? $"The channel's withdrawal delay is {terms.WithdrawDelaySeconds} s, but must be at least {localTerms.WithdrawDelaySeconds} s."
+        : null;
+
+    private bool HasThisId(ChannelTerms terms) => ChannelIds.AreWellFormed(terms) && ChannelIds.ToId(ChannelIds.Compute(terms)) == ChannelId;
+
     private string? Validate(PayeeChannelCommands.Open open, PaymentTerms localTerms, EscrowChannel? escrow)
     {
         var terms = open.Terms;
-        if (!ChannelIds.AreWellFormed(terms) || ChannelIds.ToId(ChannelIds.Compute(terms)) != ChannelId)
+        if (!HasThisId(terms))
         {
             return "The channel ID does not match the keccak256 hash of the channel's terms.";
         }
@@ -257,16 +325,11 @@ internal sealed partial record PayeeChannelState
                 "The identity binding (the proof that links a peer ID to a wallet) does not belong to the calling peer.",
             _ when !bound.Address.Span.SequenceEqual(terms.Payer.Span) =>
                 "The payer's wallet address does not match the wallet that its identity binding links to its peer ID.",
-            _ when !terms.Payee.Equals(localTerms.Payee) => "The payee's address does not match this peer's wallet.",
-            _ when !terms.Token.Equals(localTerms.Token) || !terms.Escrow.Equals(localTerms.Escrow) || terms.ChainId != localTerms.ChainId =>
-                "The token, escrow and chain must match this peer's payment terms.",
-            _ when terms.Domain != (uint)ChannelDomain.Native =>
-                "Vouchers on a channel between peers must be signed with Hyperspace's native EIP-712 domain, not the legacy domain.",
+            _ when ValidateTerms(terms, localTerms) is { } error => error,
             _ when terms.Currency != localTerms.Currency => $"Unsupported currency: this peer accepts {localTerms.Currency}.",
             _ when terms.DepositMicro == 0 => "The deposit must be greater than zero.",
             _ when escrow is not null => null,
-            _ when open.RequiresEscrow =>
-                "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.",
+            _ when open.RequiresEscrow || terms.Domain == (uint)ChannelDomain.Batch => NotInEscrow,
             _ when terms.DepositMicro > Amount.MaxMicroUnits => "The deposit exceeds the maximum amount.",
             _ => null,
         };

@@ -38,12 +38,12 @@ internal sealed partial record PayeeChannelState
             return new PayeeDecision(null, CreateAcceptedReply(meter.StreamId, repeated: true, wasDelivered: false));
         }
 
-        if (RefuseIfClosed(meter.StreamId) is { } ended)
+        var amount = meter.Total.MicroUnits - before;
+        if ((RefuseIfClosed(meter.StreamId) ?? RefuseIfUnfunded(meter.StreamId, amount)) is { } ended)
         {
             return ended;
         }
 
-        var amount = meter.Total.MicroUnits - before;
         if (Balance.MicroUnits < amount)
         {
             return RefuseVoucher(

@@ -74,6 +74,11 @@ internal sealed partial record PayeeChannelState
                 );
         }
 
+        if (RefuseIfUnfunded(accept.RequestId, accept.Price.MicroUnits) is { } unfunded)
+        {
+            return unfunded;
+        }
+
         var taken = new PayeeChannelEvents.VoucherTaken(
             accept.RequestId,
             accept.Price.MicroUnits,
@@ -137,7 +142,7 @@ internal sealed partial record PayeeChannelState
                 );
         }
 
-        if (RefuseIfClosed(spend.RequestId) is { } ended)
+        if ((RefuseIfClosed(spend.RequestId) ?? RefuseIfUnfunded(spend.RequestId, spend.Amount.MicroUnits)) is { } ended)
         {
             return ended;
         }
@@ -243,6 +248,10 @@ internal sealed partial record PayeeChannelState
                 "The payer has requested to close the channel in the escrow, so vouchers are no longer accepted. Open a new channel."
             )
         : null;
+
+    /// <summary>Returns a refusal if a refund, withdrawal or reorganization has left too little of the deposit to back a prepaid amount.</summary>
+    private PayeeDecision? RefuseIfUnfunded(string requestId, ulong amountMicro) =>
+        AcceptedMicro > DepositMicro && SpentMicro + amountMicro > DepositMicro ? RefuseOverDeposit(requestId, SpentMicro + amountMicro) : null;
 
     private PayeeDecision RefuseOverDeposit(string? requestId, ulong cumulativeMicro) =>
         RefuseVoucher(

@@ -82,6 +82,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
     /// <summary>The total cost of served calls and streams.</summary>
     public ulong ServedMicro { get; init; }
 
+    public PayeeEscrowState Escrow { get; init; } = PayeeEscrowState.Empty;
+
     public RecentRequests<PayeeRequest> Requests { get; init; } = new();
 
     /// <summary>Whether journal recovery has completed. This value is not persisted.</summary>
@@ -96,21 +98,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
             ? NotFound()
             : new PayeeDecision(
                 null,
-                new HighestVoucher(
-                    ChannelId,
-                    Terms,
-                    HighestSignature.IsEmpty
-                        ? null
-                        : new Voucher
-                        {
-                            ChannelId = ByteString.CopyFrom(ChannelIds.ToBytes(ChannelId)),
-                            CumulativeMicro = AcceptedMicro,
-                            Signature = HighestSignature,
-                        },
-                    SettledMicro,
-                    OnChain,
-                    Phase
-                )
+                new HighestVoucher(ChannelId, Terms, HighestSignature.IsEmpty ? null : ToVoucher(AcceptedMicro, HighestSignature), SettledMicro, OnChain, Phase)
             );
 
     public PayeeChannelState Apply(object evt) =>
@@ -123,6 +111,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
                 OnChain = e.OnChain,
                 DepositMicro = e.OnChain ? e.DepositMicro : e.Terms.DepositMicro,
                 SettledMicro = e.SettledMicro,
+                AcceptedMicro = e.InitialSpentMicro,
+                SpentMicro = e.InitialSpentMicro,
             },
             PayeeChannelEvents.VoucherTaken e => this with
             {
@@ -182,13 +172,15 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
                 Requests = Requests.With(e.RequestId, PayeeRequest.Voided),
             },
             PayeeChannelEvents.ToppedUp e => this with { DepositMicro = e.DepositMicro },
-            PayeeChannelEvents.EscrowObserved e => this with
+            PayeeChannelEvents.EscrowObserved e => ApplyObservation(e),
+            PayeeChannelEvents.ClaimBegun e => this with { Escrow = Escrow with { Claim = e } },
+            PayeeChannelEvents.ClaimEnded e => this with
             {
-                OnChain = true,
-                DepositMicro = e.DepositMicro,
-                SettledMicro = e.SettledMicro,
-                CloseRequestedAt = e.CloseRequestedAt,
+                Escrow = Escrow with { Claim = null, Error = e.Error, FailedClaims = Escrow.FailedClaims + (e.Error is null ? 0 : 1) },
             },
+            PayeeChannelEvents.PayoutBegun e => this with { Escrow = Escrow with { Payout = e, Payouts = Escrow.Payouts + 1 } },
+            PayeeChannelEvents.PayoutEnded e => this with { Escrow = Escrow with { Payout = null, PayoutDueMicro = Escrow.PayoutDueMicro - e.AmountMicro } },
+            PayeeChannelEvents.Reopened => this with { Phase = ChannelPhase.Open, CloseError = null, Escrow = Escrow with { Claim = null, Error = null } },
             PayeeChannelEvents.ClosingBegun e => this with
             {
                 Phase = ChannelPhase.Closing,
@@ -196,14 +188,17 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
                 FinalSignature = e.Signature,
                 CloseError = null,
                 ClosingAttempts = ClosingAttempts + 1,
+                Escrow = Escrow with { RemainingMicro = e.RemainingMicro },
             },
-            PayeeChannelEvents.ClosingFailed e => this with { CloseError = e.Reason },
+            PayeeChannelEvents.ClosingFailed e => this with { CloseError = e.Reason, Escrow = Escrow with { Error = e.Reason } },
             PayeeChannelEvents.Closed e => this with
             {
                 Phase = ChannelPhase.Closed,
                 SettledMicro = e.SettledMicro,
                 RefundedMicro = e.RefundedMicro,
+                DepositMicro = IsBatch ? e.SettledMicro + e.RefundedMicro : DepositMicro,
                 CloseError = null,
+                Escrow = Escrow with { Claim = null, Error = null },
             },
             ChannelBatch batch => batch.Events.Aggregate(this, (state, e) => state.Apply(e)),
             _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for a payee channel.", nameof(evt)),
@@ -233,6 +228,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
             CloseRequestedAt = CloseRequestedAt,
             Settled = ToAmount(SettledMicro),
             Refunded = ToAmount(RefundedMicro),
+            Unclaimed = ToAmount(UnclaimedMicro),
+            TransactionHash = Escrow.TransactionHash,
             CallRefunds = ToAmount(CallRefundsMicro),
             RequestRefund = paid?.Refund?.ToByteArray(),
             RequestRunning = paid is { ForRun: true, IsPaidSinceRecovery: true, IsDelivered: false },

@@ -17,6 +17,9 @@ internal readonly record struct Account
     /// <summary>The name prefix of <see cref="Peer"/> accounts.</summary>
     public const string PeerPrefix = "peer:";
 
+    /// <summary>The name prefix of <see cref="Claimable"/> accounts.</summary>
+    public const string ClaimablePrefix = "claimable:";
+
     private Account(string name) => Name = name;
 
     /// <summary>The account name, such as <c>peer:12D3KooW…</c>.</summary>
@@ -43,6 +46,9 @@ internal readonly record struct Account
     /// <param name="counterparty">A peer ID, or <c>eip155:{chainId}:{0x…}</c> for a counterparty that is identified only by its address.</param>
     public static Account Peer(string counterparty) => Create(PeerPrefix, counterparty);
 
+    /// <summary>Returns the account for a payer's spending that an escrow holds until this peer claims it. The balance is positive.</summary>
+    public static Account Claimable(string payer) => Create(ClaimablePrefix, payer);
+
     /// <summary>
     /// Returns a payment channel's clearing account, which temporarily holds the amounts that pass through the channel. For an incoming channel, the account
     /// holds unused prepayments, as a negative balance. For an outgoing channel, the balance is positive. It includes the vouchers that the payee has not yet
@@ -68,6 +74,9 @@ internal readonly record struct Account
 
     /// <summary>Returns the wallet account for the chain's native currency (<c>WEI</c>). See <see cref="Wallet(ulong, ReadOnlySpan{byte})"/>.</summary>
     public static Account Wallet(ulong chainId) => Create("wallet:", string.Create(CultureInfo.InvariantCulture, $"{chainId}:native"));
+
+    /// <summary>Returns the account for the tokens that went to an address outside this peer's wallet. The balance is positive.</summary>
+    public static Account Address(ulong chainId, ReadOnlySpan<byte> address) => Create("address:", FormatAddress(chainId, address));
 
     /// <summary>Returns the account for the transaction fees paid on a chain. Fees are positive amounts in <c>WEI</c>.</summary>
     public static Account Gas(ulong chainId) => Create("gas:", chainId.ToString(CultureInfo.InvariantCulture));

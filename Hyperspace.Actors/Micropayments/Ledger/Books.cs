@@ -65,6 +65,15 @@ internal sealed record PayeeBook(ChannelId ChannelId, PayerId Payer, Currency Cu
 
     /// <summary>Whether an escrow holds the deposit.</summary>
     public bool OnChain { get; init; }
+
+    /// <summary>The amount spent that was written off, because the escrow no longer holds it.</summary>
+    public ulong LostMicro { get; init; }
+
+    /// <summary>The channel's share of the payer's <c>claimable:</c> account.</summary>
+    public ulong ClaimableMicro { get; init; }
+
+    /// <summary>The 20-byte address that the escrow pays, in hex, or null if it pays this peer's wallet.</summary>
+    public string? Receiver { get; init; }
 }
 
 /// <summary>The ledger's record of a voucher that this peer has issued and that the payee has not yet accepted or rejected.</summary>

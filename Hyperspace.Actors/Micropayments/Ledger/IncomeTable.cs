@@ -66,7 +66,10 @@ internal sealed class IncomeTable(LedgerFile file)
         );
     }
 
-    /// <summary>Returns the income totals, grouped by tool, buyer or day. Money that is received from a buyer pays its oldest debt first.</summary>
+    /// <summary>
+    /// Returns the income totals, grouped by tool, buyer or day. Money that is received from a buyer pays its oldest debt first, and money in an escrow covers
+    /// its newest.
+    /// </summary>
     /// <param name="by">The field to group by.</param>
     /// <param name="since">The first day to include, or null to include all days.</param>
     /// <param name="limit">The maximum number of totals to return.</param>
@@ -84,15 +87,22 @@ internal sealed class IncomeTable(LedgerFile file)
               SELECT substr(account, length($peers) + 1) AS buyer, currency, sum(micro) AS total
               FROM (SELECT account, currency, micro FROM received UNION ALL SELECT account, currency, -CAST(amount AS INTEGER) FROM {Settlements})
               GROUP BY account, currency),
+            held AS (
+              SELECT substr(account, length($claimable) + 1) AS buyer, currency, CAST(debits AS INTEGER) - CAST(credits AS INTEGER) AS claimable
+              FROM balances WHERE account >= $claimable AND account < $claimable || 'z'),
             earned AS (
-              SELECT income.*, coalesce(total, 0) AS total, sum(micro) OVER (PARTITION BY buyer, currency ORDER BY day, tool) AS through
-              FROM income LEFT JOIN paid USING (buyer, currency))
-            SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls), sum(max(0, min(total, through)) - max(0, min(total, through - micro)))
+              SELECT income.*, coalesce(total, 0) AS total, sum(micro) OVER (PARTITION BY buyer, currency ORDER BY day, tool) AS through,
+                CASE WHEN claimable > 0 THEN max(coalesce(total, 0), sum(micro) OVER (PARTITION BY buyer, currency) - claimable) END AS unsecured,
+                sum(micro) OVER (PARTITION BY buyer, currency) AS whole
+              FROM income LEFT JOIN paid USING (buyer, currency) LEFT JOIN held USING (buyer, currency))
+            SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls), sum(max(0, min(total, through)) - max(0, min(total, through - micro))),
+              coalesce(sum(max(unsecured, min(whole, through)) - max(unsecured, min(whole, through - micro))), 0)
             FROM earned WHERE day >= $since
             GROUP BY name, currency ORDER BY {order}, currency LIMIT $limit
             """,
             ("$since", since is { } first ? ToUnixDay(first) : long.MinValue),
             ("$peers", Account.PeerPrefix),
+            ("$claimable", Account.ClaimablePrefix),
             ("$limit", limit)
         );
         using var reader = command.ExecuteReader();
@@ -100,14 +110,15 @@ internal sealed class IncomeTable(LedgerFile file)
         while (reader.Read())
         {
             var name = by == IncomeBy.Day ? FormatDay(reader.GetInt64(0)) : reader.GetString(0);
-            var (micro, paid, currency) = (reader.GetInt64(2), reader.GetInt64(4), reader.GetString(1));
+            var (micro, paid, claimable, currency) = (reader.GetInt64(2), reader.GetInt64(4), reader.GetInt64(5), reader.GetString(1));
             sums.Add(
                 new IncomeSum(
                     name.Length > 0 ? name : null,
                     ToAmount(micro, currency),
                     reader.GetInt64(3),
                     ToAmount(paid, currency),
-                    ToAmount(micro - paid, currency)
+                    ToAmount(micro - paid - claimable, currency),
+                    ToAmount(claimable, currency)
                 )
             );
         }

@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for a payment channel that pays this peer. An amount that the payer spends is first debited to the payer's <c>peer:</c> account. It
-/// then passes through the channel's clearing account and is credited to income. The payer does not owe the unspent part of a voucher, because only the spent
-/// amount is settled when the channel closes. A payout from the escrow settles the payer's debt.
+/// Creates ledger entries for a payment channel that pays this peer. An amount that the payer spends is debited to the payer's <c>peer:</c> account and
+/// credited to income. The payer does not owe the unspent part of a voucher. If an escrow holds the deposit, the amount moves on to the payer's
+/// <c>claimable:</c> account, where it stays until the escrow pays it out.
 /// </summary>
 internal static class PayeePostings
 {
@@ -29,6 +29,12 @@ internal static class PayeePostings
                 {
                     OnChain = opened.OnChain,
                     SettledMicro = opened.SettledMicro,
+                    AcceptedMicro = opened.InitialSpentMicro,
+                    SpentMicro = opened.InitialSpentMicro,
+                    Receiver =
+                        opened.Terms.Receiver.IsEmpty || opened.Terms.Receiver == opened.Terms.Payee
+                            ? null
+                            : Convert.ToHexStringLower(opened.Terms.Receiver.Span),
                 }
             )
             : null;
@@ -65,36 +71,69 @@ internal static class PayeePostings
                 Tool = e.Tool,
                 Calls = -1,
             },
-            PayeeChannelEvents.EscrowObserved e => PostChange(book, book with { OnChain = true, SettledMicro = e.SettledMicro }, "settled in the escrow"),
+            PayeeChannelEvents.EscrowObserved e => PostChange(
+                    book,
+                    book with
+                    {
+                        OnChain = true,
+                        SettledMicro = e.SettledMicro,
+                        LostMicro = e.LostMicro,
+                    },
+                    e.LostMicro > book.LostMicro ? "lost: the deposit left the escrow before it was claimed"
+                        : e.LostMicro < book.LostMicro ? "recovered: the deposit is in the escrow again"
+                        : "settled in the escrow"
+                )
+                .WithTransaction(book.ChainId, e.TransactionHash),
             PayeeChannelEvents.Closed e => PostClosed(book, book with { SettledMicro = e.SettledMicro }),
             PayeeChannelEvents.MeteringEnded
             or PayeeChannelEvents.Delivered
             or PayeeChannelEvents.Voided
             or PayeeChannelEvents.ToppedUp
+            or PayeeChannelEvents.ClaimBegun
+            or PayeeChannelEvents.ClaimEnded
+            or PayeeChannelEvents.Reopened
+            or PayeeChannelEvents.PayoutBegun
+            or PayeeChannelEvents.PayoutEnded
             or PayeeChannelEvents.ClosingBegun
             or PayeeChannelEvents.ClosingFailed => new Posting(book),
             _ => null,
         };
 
     private static Posting PostChange(PayeeBook before, PayeeBook after, string memo) =>
-        new(after, Entry.Create(memo, [.. Earn(after, (Int128)after.SpentMicro - before.SpentMicro), .. Settle(before, after)]));
+        Post(before, after, memo, GetEarned(after) - GetEarned(before), after.OnChain ? Int128.Max(0, GetEarned(after) - after.SettledMicro) : 0);
 
     /// <summary>
     /// Returns the ledger changes for closing a channel. If the settled amount exceeds the amount that the payer spent, the surplus is income. If the settled
     /// amount is lower, the shortfall is written off.
     /// </summary>
-    private static Posting PostClosed(PayeeBook before, PayeeBook after) =>
-        new(after, Entry.Create("closed", [.. Earn(after, (Int128)after.SettledMicro - after.SpentMicro), .. Settle(before, after)]));
+    private static Posting PostClosed(PayeeBook before, PayeeBook after) => Post(before, after, "closed", after.SettledMicro - GetEarned(after), 0);
 
+    private static Int128 GetEarned(PayeeBook book) => (Int128)book.SpentMicro - book.LostMicro;
+
+    private static Posting Post(PayeeBook before, PayeeBook after, string memo, Int128 earnedMicro, Int128 claimableMicro) =>
+        new(
+            after with
+            {
+                ClaimableMicro = (ulong)claimableMicro,
+            },
+            Entry.Create(memo, [.. Earn(after, earnedMicro), .. Secure(after, claimableMicro - before.ClaimableMicro), .. Settle(before, after)])
+        );
+
+    // A funded channel skips the clearing account, so that a call writes four lines on either type of channel.
     private static IReadOnlyList<EntryLine> Earn(PayeeBook book, Int128 micro)
     {
-        var channel = Account.Channel(book.ChannelId);
-        return
-        [
-            .. Entry.Transfer(LineKind.Earned, book.Currency, micro, Account.Peer(book.Payer.Value), channel),
-            .. Entry.Transfer(LineKind.Spent, book.Currency, micro, channel, Account.Income),
-        ];
+        var (payer, channel) = (Account.Peer(book.Payer.Value), Account.Channel(book.ChannelId));
+        return book.OnChain
+            ? [new(LineKind.Earned, payer, book.Currency, micro), new(LineKind.Spent, Account.Income, book.Currency, -micro)]
+            :
+            [
+                .. Entry.Transfer(LineKind.Earned, book.Currency, micro, payer, channel),
+                .. Entry.Transfer(LineKind.Spent, book.Currency, micro, channel, Account.Income),
+            ];
     }
+
+    private static IReadOnlyList<EntryLine> Secure(PayeeBook book, Int128 micro) =>
+        micro == 0 ? [] : Entry.Transfer(LineKind.Funded, book.Currency, micro, Account.Claimable(book.Payer.Value), Account.Peer(book.Payer.Value));
 
     private static IReadOnlyList<EntryLine> Settle(PayeeBook before, PayeeBook after) =>
         after.OnChain
@@ -102,7 +141,9 @@ internal static class PayeePostings
                 LineKind.Settled,
                 after.Currency,
                 (Int128)after.SettledMicro - before.SettledMicro,
-                Account.Wallet(after.ChainId, Convert.FromHexString(after.Token)),
+                after.Receiver is { } receiver
+                    ? Account.Address(after.ChainId, Convert.FromHexString(receiver))
+                    : Account.Wallet(after.ChainId, Convert.FromHexString(after.Token)),
                 Account.Peer(after.Payer.Value)
             )
             : [];

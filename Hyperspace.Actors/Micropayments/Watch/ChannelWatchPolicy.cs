@@ -1,69 +1,74 @@
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Contracts.Chain;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Watch;
 
-/// <summary>The action to take for an on-chain channel that pays this peer.</summary>
-internal enum ChannelWatchAction
-{
-    /// <summary>No action is needed.</summary>
-    None,
-
-    /// <summary>
-    /// The action of closing the channel, taken when the payer has requested a close through the escrow contract. This peer must claim the full amount of its
-    /// accepted vouchers before the escrow's grace period ends.
-    /// </summary>
-    Close,
-
-    /// <summary>Claims the earned funds from the escrow, because the unclaimed amount is large enough to justify a transaction.</summary>
-    Settle,
-}
-
-/// <summary>The policy that determines when incoming on-chain channels are checked, settled and closed.</summary>
+/// <summary>Determines when a payee reads, claims and closes its funded channels. Times are in Unix seconds. This type does no I/O.</summary>
 internal sealed record ChannelWatchPolicy
 {
-    /// <summary>
-    /// The interval between checks of each channel. It must be much shorter than the time that a payee has to claim its funds after a close request
-    /// (<see cref="EscrowCalls.CloseGraceSeconds"/>).
-    /// </summary>
+    /// <summary>The maximum number of escrow reads per <see cref="Interval"/>, which keeps the peer within the rate limit of a public RPC endpoint.</summary>
+    public const int MaxReadsPerInterval = 32;
+
+    /// <summary>The maximum number of claims per transaction, which keeps the transaction far below the block gas limit.</summary>
+    public const int MaxClaimsPerBatch = 50;
+
+    /// <summary>The interval at which the watcher runs, and the minimum interval between reads of one channel.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// The amount of unclaimed funds, in micro-units, at which this peer claims them from the escrow. Unclaimed funds are payments received as vouchers that
-    /// the escrow has not paid out yet.
-    /// </summary>
+    /// <summary>The maximum interval between reads of one channel.</summary>
+    public TimeSpan MaxPollInterval { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The claimable total of all channels in one escrow at which the payee claims it, in micro-units.</summary>
     public ulong SettleThresholdMicro { get; init; } = 1_000_000;
 
-    /// <summary>Returns the action to take for a channel whose state was just refreshed from the escrow.</summary>
-    /// <param name="channel">The channel's state.</param>
-    /// <param name="claimedMicro">The cumulative amount of a claim in flight, which does not count toward the threshold again.</param>
-    public ChannelWatchAction Decide(PayeeChannelView channel, ulong claimedMicro = 0) =>
-        channel switch
-        {
-            { OnChain: false } or { Phase: ChannelPhase.Closed } => ChannelWatchAction.None,
+    /// <summary>The minimum age of the earnings in a threshold claim, so that a burst of calls is claimed once.</summary>
+    public TimeSpan MinClaimAge { get; init; } = TimeSpan.FromHours(1);
 
-            // Repeating the close has no effect on a closing channel, and restarts a close that failed.
-            { CloseRequestedAt: > 0 } => ChannelWatchAction.Close,
-            { Phase: ChannelPhase.Open }
-                when Math.Max(channel.Settled.MicroUnits, claimedMicro) is var claimed
-                    && channel.Accepted.MicroUnits > claimed
-                    && channel.Accepted.MicroUnits - claimed >= SettleThresholdMicro => ChannelWatchAction.Settle,
-            _ => ChannelWatchAction.None,
-        };
+    /// <summary>The time without a payment after which the payee closes a channel and refunds the rest of its deposit.</summary>
+    public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromDays(7);
+
+    /// <summary>Returns whether earnings are at risk, or a close has failed, so that the channel must be claimed regardless of the threshold.</summary>
+    public static bool IsUrgent(ChannelEarnings channel) =>
+        channel is { ClaimableMicro: > 0, Error: not null } and ({ WithdrawableAt: > 0 } or { Phase: ChannelPhase.Closing });
+
+    /// <summary>Returns the interval between reads of a channel: a thousandth of its withdrawal delay, within the configured bounds.</summary>
+    public TimeSpan GetPollInterval(ChannelEarnings channel) =>
+        !channel.OnChain ? MaxPollInterval
+        : channel is { WithdrawableAt: > 0, UnclaimedMicro: > 0 } ? Interval
+        : TimeSpan.FromTicks(Math.Max(Interval.Ticks, Math.Min(MaxPollInterval.Ticks, (long)channel.WithdrawDelaySeconds * TimeSpan.TicksPerMillisecond)));
+
+    /// <summary>Returns whether a channel's escrow must be polled. An x402 client reports its next deposit, so an empty, idle channel needs no reads.</summary>
+    public bool NeedsRead(ChannelEarnings channel, ulong now) =>
+        channel is { OnChain: true, Phase: not ChannelPhase.Closed }
+        && !(channel is { IsReusable: true, HeldMicro: 0, Phase: ChannelPhase.Open } && IsIdle(channel, now));
 
     /// <summary>
-    /// Creates the command for a transaction that claims the highest voucher from the escrow. Returns null if there is nothing new to claim. The command's ID
-    /// is derived from the voucher, so submitting the command again does not create a second transaction.
+    /// Returns whether to close a channel, which claims its earnings and refunds the rest. Repeating the close has no effect on a closing channel, and restarts
+    /// a close that failed.
     /// </summary>
-    public static ChainCommands.Submit? CreateSettleCommand(HighestVoucher highest) =>
-        highest is { OnChain: true, Voucher: { } voucher } && voucher.CumulativeMicro > highest.SettledMicro
-            ? new ChainCommands.Submit(
-                $"settle-{highest.ChannelId}-{voucher.CumulativeMicro}",
-                highest.Terms.ChainId,
-                Hex.Encode(highest.Terms.Escrow.Span),
-                Hex.Encode(EscrowCalls.Settle(voucher.ChannelId.Span, voucher.CumulativeMicro, voucher.Signature.Span))
-            )
-            : null;
+    public bool ShouldClose(ChannelEarnings channel, ulong now) =>
+        channel switch
+        {
+            { OnChain: false } or { Phase: ChannelPhase.Closed } => false,
+            { Phase: ChannelPhase.Closing } => true,
+            { IsReusable: true, HeldMicro: 0 } => false,
+            _ => channel.WithdrawableAt > 0 || IsIdle(channel, now),
+        };
+
+    /// <summary>Returns the channels to claim now, out of all channels in one escrow.</summary>
+    public IReadOnlyList<ChannelEarnings> SelectClaims(IReadOnlyCollection<ChannelEarnings> channels, ulong now)
+    {
+        // The close claims the earnings of the other channels.
+        var open = channels.Where(c => c is { Phase: ChannelPhase.Open, WithdrawableAt: 0, ClaimableMicro: > 0, IsClaiming: false }).ToList();
+        bool IsOlder(ChannelEarnings channel, double seconds) => channel.UnclaimedSince > 0 && now >= channel.UnclaimedSince + seconds;
+        var isDue =
+            open.Exists(c => IsOlder(c, ChannelLimits.MaxUnclaimedAge.TotalSeconds))
+            || (
+                open.Sum(c => (decimal)c.ClaimableMicro) >= SettleThresholdMicro
+                && open.Exists(c => IsOlder(c, Math.Min(MinClaimAge.TotalSeconds, c.WithdrawDelaySeconds / 4.0)))
+            );
+        return [.. channels.Where(c => c.IsClaiming || IsUrgent(c)), .. isDue ? open : []];
+    }
+
+    private bool IsIdle(ChannelEarnings channel, ulong now) => now >= channel.IdleSince + IdleTimeout.TotalSeconds;
 }

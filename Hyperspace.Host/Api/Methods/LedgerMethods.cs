@@ -71,7 +71,8 @@ internal static class LedgerMethods
                         ToApi(s.Amount),
                         s.Calls,
                         ToApi(s.Paid),
-                        ToApi(s.Owed)
+                        ToApi(s.Owed),
+                        ToApi(s.Claimable)
                     ));
                 }
             ),

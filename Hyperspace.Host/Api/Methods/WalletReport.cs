@@ -55,7 +55,7 @@ internal static class WalletReport
         return new Dto.ChannelFunds(
             paying.Where(c => c.Phase != ChannelPhase.Closing).Sum(GetUnspent),
             paying.Where(c => c.Phase == ChannelPhase.Closing).Sum(GetUnspent),
-            receiving.Where(c => c.Phase != ChannelPhase.Closed).Sum(c => Math.Max(0, c.Spent.ToDecimal() - c.Settled.ToDecimal())),
+            receiving.Sum(c => c.Unclaimed.ToDecimal()),
             receiving.Sum(c => c.Settled.ToDecimal())
         );
     }

@@ -107,7 +107,7 @@ public class PostingsTests
             new PayeeChannelEvents.VoucherTaken("b", 100, 400, ByteString.Empty),
             new PayeeChannelEvents.ClosingBegun(400, ByteString.Empty)
         );
-        Posted(peer, (200, 0, -400), 200);
+        Posted(peer, (0, 0, -400), 200, claimable: 200);
         Posted(With(peer, new PayeeChannelEvents.Closed(400, 600)), (0, 0, -400), 400);
 
         // First case: the payer withdrew before the last voucher was submitted to the escrow. Second case: the full accepted amount was submitted, although not
@@ -116,13 +116,20 @@ public class PostingsTests
         Posted(With(peer, new PayeeChannelEvents.Closed(450, 550)), (0, 0, -450), 450);
 
         // A chain reorganization reverted the settlement.
-        Posted(With(peer, new PayeeChannelEvents.EscrowObserved(1_000, 0, 0)), (400, 0, -400), 0);
+        Posted(With(peer, new PayeeChannelEvents.EscrowObserved(1_000, 0, 0)), (0, 0, -400), 0, claimable: 400);
 
-        void Posted(TwoPeers.Peer payee, (int, int, int) standing, int inWallet)
+        // The payer withdrew from a batch channel, and later funded it again.
+        var withdrawn = With(peer, new PayeeChannelEvents.EscrowObserved(250, 200, 0) { LostMicro = 150 });
+        Posted(withdrawn, (0, 0, -250), 200, claimable: 50);
+        Posted(With(withdrawn, new PayeeChannelEvents.EscrowObserved(1_000, 200, 0)), (0, 0, -400), 200, claimable: 200);
+        Posted(With(withdrawn, new PayeeChannelEvents.Closed(250, 750)), (0, 0, -250), 250);
+
+        void Posted(TwoPeers.Peer payee, (int, int, int) standing, int inWallet, int claimable = 0)
         {
             var books = Fold(payee);
             Assert.Equal(standing, Standing(books));
             Assert.Equal(inWallet, books.Balance(wallet));
+            Assert.Equal(claimable, books.Balance(Account.Claimable(ChannelPair.Payer.PeerId.ToString())));
         }
 
         static TwoPeers.Peer With(TwoPeers.Peer payee, params object[] more) => Payee([.. payee.Journal.Skip(1).Select(j => j.Event), .. more]);

@@ -771,7 +771,9 @@ class Income(Record):
     paid: Union[float, str]
     """The part of the amount that was received as money: settled on chain, or recorded with ledger.received."""
     owed: Union[float, str]
-    """The part of the amount that has not been received, such as payments on credit."""
+    """The part of the amount that has not been received and that no escrow holds, such as payments on credit."""
+    claimable: Union[float, str]
+    """The part of the amount that an escrow holds until this peer claims it."""
 
 
 class InvocationProgress(Record):

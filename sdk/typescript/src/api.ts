@@ -2181,8 +2181,10 @@ export interface Income {
   calls: number
   /** The part of the amount that was received as money: settled on chain, or recorded with ledger.received. */
   paid: number | string
-  /** The part of the amount that has not been received, such as payments on credit. */
+  /** The part of the amount that has not been received and that no escrow holds, such as payments on credit. */
   owed: number | string
+  /** The part of the amount that an escrow holds until this peer claims it. */
+  claimable: number | string
 }
 
 /** A running tool's report of its progress. */

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
@@ -22,44 +21,16 @@ namespace Hyperspace.Tests.Micropayments.Watch;
 /// <summary>
 /// Tests that accepted vouchers are settled at a threshold and when the payer requests a close, so that a payee loses nothing by going offline.
 /// </summary>
-public sealed class ChannelWatchPolicyTests
+public sealed class NativeClaimTests
 {
     private const ulong ChainId = 808080;
-    private static readonly ChannelWatchPolicy FastPolicy = new() { Interval = TimeSpan.FromMilliseconds(50), SettleThresholdMicro = 500 };
-
-    [Theory]
-    [InlineData(true, ChannelPhase.Open, 499UL, 0UL, 0UL, 0)]
-    [InlineData(true, ChannelPhase.Open, 500UL, 0UL, 0UL, 2)]
-    [InlineData(true, ChannelPhase.Open, 900UL, 401UL, 0UL, 0)]
-    [InlineData(true, ChannelPhase.Open, 900UL, 400UL, 0UL, 2)]
-    [InlineData(true, ChannelPhase.Open, 100UL, 900UL, 0UL, 0)]
-    [InlineData(true, ChannelPhase.Open, 900UL, 0UL, 7UL, 1)]
-    [InlineData(true, ChannelPhase.Open, 0UL, 0UL, 7UL, 1)]
-    [InlineData(true, ChannelPhase.Closing, 900UL, 0UL, 7UL, 1)]
-    [InlineData(true, ChannelPhase.Closing, 900UL, 0UL, 0UL, 0)]
-    [InlineData(true, ChannelPhase.Closed, 900UL, 0UL, 7UL, 0)]
-    [InlineData(false, ChannelPhase.Open, 900UL, 0UL, 7UL, 0)]
-    public void Watch_step_is_chosen_from_the_channel_state(bool onChain, ChannelPhase phase, ulong accepted, ulong settled, ulong closeRequestedAt, int step)
+    private static readonly ChannelWatchPolicy FastPolicy = new()
     {
-        var view = new PayeeChannelView(
-            new("0x"),
-            new("p"),
-            phase == ChannelPhase.Open,
-            Amount.MicroUsdc(1000),
-            Amount.MicroUsdc(accepted),
-            Amount.MicroUsdc(0),
-            1,
-            false,
-            Amount.MicroUsdc(0)
-        )
-        {
-            OnChain = onChain,
-            Phase = phase,
-            Settled = Amount.MicroUsdc(settled),
-            CloseRequestedAt = closeRequestedAt,
-        };
-        Assert.Equal((ChannelWatchAction)step, FastPolicy.Decide(view));
-    }
+        Interval = TimeSpan.FromMilliseconds(50),
+        MaxPollInterval = TimeSpan.Zero,
+        MinClaimAge = TimeSpan.Zero,
+        SettleThresholdMicro = 500,
+    };
 
     [SkippableFact]
     public async Task Accepted_amount_is_settled_once_when_it_reaches_the_threshold()
@@ -138,7 +109,7 @@ public sealed class ChannelWatchPolicyTests
                     builder
                         .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
                         .WithMicropayments()
-                        .WithChannelsOnChain(new PeerOptions { DataDirectory = "", Chains = [chain.Options] }, FastPolicy, TimeSpan.FromMilliseconds(50)),
+                        .WithChannelsOnChain(FastPolicy, TimeSpan.FromMilliseconds(50)),
                 services => services.AddSingleton(identity).AddSingleton(new LoopbackNetwork().Join(identity.PeerId)).AddChains(),
                 options => options with { Chains = [chain.Options] }
             );
@@ -152,15 +123,17 @@ public sealed class ChannelWatchPolicyTests
         public async Task SubmitVoucherAsync(ulong cumulative) =>
             Assert.IsType<VoucherAccepted>(
                 await AskAsync(
-                    new PayeeChannelCommands.AddToBalance(
+                    new PayeeChannelCommands.Accept(
                         Id,
                         PayerId,
+                        $"call-{cumulative}",
                         new Voucher
                         {
                             ChannelId = ByteString.CopyFrom(Channel.Id),
                             CumulativeMicro = cumulative,
                             Signature = ByteString.CopyFrom(Channel.Voucher(cumulative)),
-                        }
+                        },
+                        Amount.MicroUsdc(cumulative - (await ViewAsync()).Spent.MicroUnits)
                     )
                 )
             );
