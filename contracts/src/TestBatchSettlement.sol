@@ -52,6 +52,9 @@ contract TestBatchSettlement {
 
     event ChannelCreated(bytes32 indexed channelId, Config config);
     event ChannelClosed(bytes32 indexed channelId, Config config);
+    event Deposited(bytes32 indexed channelId, address indexed sender, uint128 amount, uint128 newBalance);
+    event WithdrawInitiated(bytes32 indexed channelId, uint128 amount, uint40 finalizeAfter);
+    event WithdrawFinalized(bytes32 indexed channelId, address indexed sender, uint128 amount);
     event Claimed(bytes32 indexed channelId, address indexed sender, uint128 claimAmount, uint128 newTotalClaimed);
     event Settled(address indexed receiver, address indexed token, address indexed sender, uint128 amount);
     event Refunded(bytes32 indexed channelId, address indexed sender, uint128 amount);
@@ -88,14 +91,15 @@ contract TestBatchSettlement {
         require(config.withdrawDelay >= 15 minutes && config.withdrawDelay <= 30 days, "delay out of range");
         require(amount > 0, "zero amount");
         bytes32 id = getChannelId(config);
-        if (isEmpty(id)) emit ChannelCreated(id, config);
-        channels[id].balance += amount;
         uint256 held = ISettlementToken(config.token).balanceOf(address(this));
         IDepositSource(collector).collect(config.payer, config.token, amount, id, collectorData);
         require(ISettlementToken(config.token).balanceOf(address(this)) == held + amount, "deposit not received");
+        if (isEmpty(id)) emit ChannelCreated(id, config);
+        emit Deposited(id, msg.sender, amount, channels[id].balance += amount);
     }
 
     function claim(Claim[] calldata claims) external {
+        require(claims.length > 0, "no claims");
         for (uint256 i = 0; i < claims.length; i++) {
             requireReceiverSide(claims[i].voucher.channel);
             record(claims[i]);
@@ -116,8 +120,8 @@ contract TestBatchSettlement {
         uint128 due = earnings.totalClaimed - earnings.totalSettled;
         if (due == 0) return;
         earnings.totalSettled += due;
-        emit Settled(receiver, token, msg.sender, due);
         pay(token, receiver, due);
+        emit Settled(receiver, token, msg.sender, due);
     }
 
     function refund(Config calldata config, uint128 amount) external {
@@ -138,6 +142,7 @@ contract TestBatchSettlement {
         require(pendingWithdrawals[id].initiatedAt == 0, "withdrawal already pending");
         require(amount > 0 && amount <= unclaimed(id), "amount out of range");
         pendingWithdrawals[id] = Withdrawal(amount, uint40(block.timestamp));
+        emit WithdrawInitiated(id, amount, uint40(block.timestamp) + config.withdrawDelay);
     }
 
     function finalizeWithdraw(Config calldata config) external {
@@ -147,7 +152,9 @@ contract TestBatchSettlement {
         require(pending.initiatedAt != 0, "no pending withdrawal");
         require(block.timestamp >= uint256(pending.initiatedAt) + config.withdrawDelay, "delay not over");
         delete pendingWithdrawals[id];
-        release(id, config, min(pending.amount, unclaimed(id)));
+        uint128 amount = min(pending.amount, unclaimed(id));
+        emit WithdrawFinalized(id, msg.sender, amount);
+        release(id, config, amount);
     }
 
     /// EIP-5267.
