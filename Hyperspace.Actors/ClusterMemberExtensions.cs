@@ -86,6 +86,11 @@ public static class ClusterMemberExtensions
         // A member signs only receipts and refunds, which never supersede each other. Only the gateway signs records that supersede earlier ones.
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>()));
         services.AddChains();
+        services.AddSingleton(s =>
+            Escrows.Create(s, (peer, method, payload, deadline) =>
+                GatewayRpcProxy.CreateClient(s.GetRequiredService<ActorSystem>())(peer, method, payload, deadline)
+            )
+        );
         services.AddPeerDirectory();
         services.AddSingleton<DailyQuotas>();
         services.AddTrust();

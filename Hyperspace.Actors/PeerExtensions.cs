@@ -67,6 +67,7 @@ public static class PeerExtensions
 
         services.AddMemoryRecords();
         services.AddChains();
+        services.AddSingleton(s => Micropayments.Channels.Escrows.Create(s));
         services.AddCircles();
         services.AddTrust();
         services.AddSingleton(Ratings.IndexKind);

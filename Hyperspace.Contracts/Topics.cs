@@ -161,6 +161,9 @@ public static class RpcMethods
     /// <summary>Closes a payment channel. Unary: <c>CloseChannel</c> → <c>ChannelReply</c>.</summary>
     public const string ChannelClose = "channel.close";
 
+    /// <summary>Asks the other side of a channel to send an escrow transaction and pay its gas. Unary: <c>BatchCalls</c> → <c>EscrowRelayReply</c>.</summary>
+    public const string EscrowRelay = "escrow.relay";
+
     /// <summary>Returns a peer's capabilities. Unary: <c>CapabilityRequest</c> → <c>Envelope</c> with a <c>CapabilityRecord</c>, or empty.</summary>
     public const string CapabilitiesGet = "capabilities.get";
 

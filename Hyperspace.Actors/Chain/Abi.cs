@@ -66,6 +66,20 @@ internal readonly ref struct AbiWords(ReadOnlySpan<byte> returnData)
             _ => throw new FormatException("The contract returned a bool that is neither 0 nor 1."),
         };
 
+    /// <summary>Reads the <c>bytes</c> or <c>string</c> value to which a word refers.</summary>
+    public ReadOnlySpan<byte> Bytes(int index)
+    {
+        var value = Skip(_returnData, UInt64(index));
+        var length = new AbiWords(value).UInt64(0);
+        return value[32..^Skip(value[32..], length).Length];
+    }
+
+    /// <summary>Returns the items of the array to which a word refers.</summary>
+    public AbiWords Items(int index) => new(Skip(Skip(_returnData, UInt64(index)), 32));
+
+    private static ReadOnlySpan<byte> Skip(ReadOnlySpan<byte> data, ulong count) =>
+        count <= (ulong)data.Length ? data[(int)count..] : throw new FormatException("The contract returned an offset or length beyond the end of its data.");
+
     private ReadOnlySpan<byte> ReadWord(int index, int size)
     {
         if (_returnData.Length < 32 * (index + 1))

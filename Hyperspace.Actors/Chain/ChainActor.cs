@@ -18,6 +18,9 @@ namespace Hyperspace.Actors.Chain;
 internal sealed class ChainActor : JournaledActor, IWithTimers
 {
     private const int MaxWaiters = 1000;
+
+    // Gas can take days to arrive, and public nodes limit the request rate.
+    private const int GasPollFactor = 8;
     private static readonly TimeSpan MaxAwaitTimeout = TimeSpan.FromHours(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RoundTimeout = TimeSpan.FromMinutes(2);
@@ -232,7 +235,9 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             }
             catch (IOException e)
             {
-                problem = e.Message;
+                problem = e.Message.Contains("insufficient funds", StringComparison.OrdinalIgnoreCase)
+                    ? GasFunds.Describe(_wallet.Address.Span, chainId)
+                    : e.Message;
             }
 
             sent.Add((id, problem));
@@ -260,7 +265,8 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
         else
         {
-            Schedule(sent.ChainId, _times.PollInterval);
+            var isWaitingForGas = _state.CreateQuery(sent.ChainId) is { InFlight: [], Next: { } next } && GasFunds.IsShortage(next.Error);
+            Schedule(sent.ChainId, _times.PollInterval * (isWaitingForGas ? GasPollFactor : 1));
         }
     }
 

@@ -11,4 +11,7 @@ internal static class ChainLimits
 
     /// <summary>The number of final transactions that are retained. Claims and charge settlements are counted separately from all others.</summary>
     public const int MaxFinalTransactions = 10_000;
+
+    /// <summary>The maximum age of a node's latest block. A node that has stopped following the chain would hide a payer's withdrawal.</summary>
+    public static readonly TimeSpan MaxHeadAge = TimeSpan.FromMinutes(10);
 }

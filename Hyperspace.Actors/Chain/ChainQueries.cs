@@ -27,7 +27,7 @@ internal static class ChainQueries
             Math.Max(latest, pending),
             price,
             minedTransactions,
-            query.Next is { } next ? await EstimateAsync(node, wallet, next, cancellationToken) : null
+            query.Next is { } next ? await EstimateAsync(node, wallet, next, price, cancellationToken) : null
         );
     }
 
@@ -45,11 +45,23 @@ internal static class ChainQueries
         return null;
     }
 
-    private static async Task<GasEstimate> EstimateAsync(IEvmNode node, ReadOnlyMemory<byte> wallet, ChainIntent next, CancellationToken cancellationToken)
+    private static async Task<GasEstimate> EstimateAsync(
+        IEvmNode node,
+        ReadOnlyMemory<byte> wallet,
+        ChainIntent next,
+        GasPrice price,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            return new GasEstimate(next.Id, await node.EstimateGasAsync(wallet, next.TransactionRequest.To, next.TransactionRequest.Data, cancellationToken));
+            var request = next.TransactionRequest;
+            var gas = await node.EstimateGasAsync(wallet, request.To, request.Data, cancellationToken);
+
+            // A signed transaction holds its nonce and has its fee raised while it waits, so nothing is signed until the wallet can pay.
+            return await GasFunds.CheckAsync(node, wallet, request.ChainId, gas, price, cancellationToken) is { } shortage
+                ? new GasEstimate(next.Id, null, Error: shortage)
+                : new GasEstimate(next.Id, gas);
         }
         catch (EvmRpcException refused)
         {

@@ -144,7 +144,10 @@ internal sealed record ChainState
             }
             else
             {
-                state = state.With(next.Id, i => i with { Error = estimate.Error });
+                // The intents that are queued behind this one wait for the same gas.
+                state = GasFunds.IsShortage(estimate.Error)
+                    ? state.WithError(chain.ChainId, estimate.Error!)
+                    : state.With(next.Id, i => i with { Error = estimate.Error });
             }
         }
 

@@ -1,5 +1,7 @@
 using System.Numerics;
+using System.Text;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Actors.Chain;
 
@@ -23,12 +25,56 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
         );
 
     /// <inheritdoc/>
-    public Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
-        CallAsync(escrow, EscrowCalls.GetChannel(channelId.Span), returnData => EscrowCalls.ReadChannel(returnData), cancellationToken);
-
-    private async Task<T> CallAsync<T>(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, Func<byte[], T> read, CancellationToken cancellationToken)
+    public async Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken)
     {
-        var returnData = await node.CallAsync(to, data, cancellationToken);
+        var block = await node.Confirmed.GetAsync(cancellationToken);
+        var returnData = await node.Confirmed.CallAsync(block, escrow, EscrowCalls.GetChannel(channelId.Span), cancellationToken);
+        return Decode(returnData, data => EscrowCalls.ReadChannel(data)) is { } channel
+            ? channel with
+            {
+                BlockNumber = block.Number,
+                BlockTime = block.Time,
+            }
+            : null;
+    }
+
+    /// <inheritdoc/>
+    public async Task<string?> CheckEscrowAsync(ReadOnlyMemory<byte> escrow, string domainName, CancellationToken cancellationToken)
+    {
+        // A node that is still syncing would report the contract as missing.
+        await node.Confirmed.GetAsync(cancellationToken);
+        var returnData = await node.TryCallAsync(escrow, Abi.GetSelector("eip712Domain()"), cancellationToken);
+        var address = Hex.Checksummed(escrow.Span);
+        return returnData.Length == 0 ? $"Chain {options.ChainId} ({options.Name}) has no escrow contract at {address}. Check the chain and its RPC URL."
+            : IsDomain(returnData, domainName, escrow.Span) ? null
+            : $"The contract at {address} on chain {options.ChainId} ({options.Name}) does not report the EIP-712 domain '{domainName}', version 1, for that "
+                + "chain and address. Check the address and the RPC URL.";
+    }
+
+    private bool IsDomain(byte[] returnData, string name, ReadOnlySpan<byte> escrow)
+    {
+        // The bits of the first word select the domain's members (EIP-5267): name, version, chain ID and address.
+        const byte Members = 0x0f;
+        try
+        {
+            var words = new AbiWords(returnData);
+            return returnData[0] == Members
+                && words.Bytes(1).SequenceEqual(Encoding.UTF8.GetBytes(name))
+                && words.Bytes(2).SequenceEqual("1"u8)
+                && words.UInt256(3) == options.ChainId
+                && words.Address(4).SequenceEqual(escrow);
+        }
+        catch (FormatException)
+        {
+            return false;
+        }
+    }
+
+    private async Task<T> CallAsync<T>(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, Func<byte[], T> read, CancellationToken cancellationToken) =>
+        Decode(await node.CallAsync(to, data, cancellationToken), read);
+
+    private T Decode<T>(byte[] returnData, Func<byte[], T> read)
+    {
         try
         {
             return read(returnData);

@@ -52,10 +52,7 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChai
                 chains,
                 chains.ToDictionary(
                     chain => chain.ChainId,
-                    chain =>
-                        previous.Any(old => old.ChainId == chain.ChainId && old.RpcUrl.OriginalString == chain.RpcUrl.OriginalString)
-                            ? nodes[chain.ChainId]
-                            : new EvmRpc(chain)
+                    chain => previous.Any(old => GetNodeSettings(old) == GetNodeSettings(chain)) ? nodes[chain.ChainId] : new EvmRpc(chain)
                 )
             );
             return null;
@@ -69,6 +66,9 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChai
             node.Dispose();
         }
     }
+
+    private static (ulong, string, string?, int) GetNodeSettings(ChainOptions chain) =>
+        (chain.ChainId, chain.RpcUrl.OriginalString, chain.SecondRpcUrl?.OriginalString, chain.Confirmations);
 
     private static string? DescribeRemoval(ChainOptions old, ChainOptions? next) =>
         next is null ? $"chain {old.Name}"

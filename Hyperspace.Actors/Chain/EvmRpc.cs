@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Hyperspace.Actors.Configuration;
@@ -23,12 +22,19 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     private readonly ChainOptions _chain;
     private readonly IReadOnlyList<string> _secrets;
     private readonly SemaphoreSlim _requestSlots = new(MaxConcurrent);
+    private readonly EvmRpc? _second;
     private long _lastId;
     private volatile bool _isChainIdVerified;
 
     public EvmRpc(ChainOptions chain, TimeSpan? timeout = null)
     {
         _chain = chain;
+        _second = chain.SecondRpcUrl is { } url
+            ? new EvmRpc(chain with { Name = $"{chain.Name}, second node", RpcUrl = url, SecondRpcUrl = null }, timeout)
+            : null;
+
+        // Block timestamps are real time, whichever clock the peer uses.
+        Confirmed = new ConfirmedBlocks(chain, this, _second, TimeProvider.System);
         _http = new HttpClient(
             new SocketsHttpHandler
             {
@@ -62,8 +68,12 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         ];
     }
 
+    /// <inheritdoc/>
+    public ConfirmedBlocks Confirmed { get; }
+
     public void Dispose()
     {
+        _second?.Dispose();
         _http.Dispose();
         _requestSlots.Dispose();
     }
@@ -139,12 +149,12 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     /// <inheritdoc/>
     public async Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken)
     {
-        var block = await InvokeAsync("eth_getBlockByNumber", cancellationToken, "0x" + number.ToString("x", CultureInfo.InvariantCulture), false);
+        var block = await InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false);
         return block.ValueKind == JsonValueKind.Null ? null : RpcValue.ReadData(GetRequiredProperty(block, "hash"), 32);
     }
 
-    /// <summary>Calls any JSON-RPC method and returns the <c>result</c> of the response.</summary>
-    internal async Task<JsonElement> InvokeAsync(string method, CancellationToken cancellationToken, params object[] arguments)
+    /// <inheritdoc/>
+    public async Task<JsonElement> InvokeAsync(string method, CancellationToken cancellationToken, params object[] arguments)
     {
         if (!_isChainIdVerified)
         {

@@ -13,7 +13,7 @@ internal interface IChains
     IChainReader? Find(ulong chainId);
 }
 
-/// <summary>Reads a chain's state at its latest block. Methods throw <see cref="IOException"/> if the chain cannot be queried.</summary>
+/// <summary>Reads a chain's state, by default at its latest block. Methods throw <see cref="IOException"/> if the chain cannot be queried.</summary>
 internal interface IChainReader
 {
     /// <summary>The chain's configuration.</summary>
@@ -25,8 +25,11 @@ internal interface IChainReader
     /// <summary>Returns whether an EIP-3009 authorization has been used or canceled.</summary>
     Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken);
 
-    /// <summary>Returns a channel's state in an escrow contract, or null if the channel was never opened.</summary>
+    /// <summary>Returns a channel's state in this project's escrow contract at the newest confirmed block, or null if the channel was never opened.</summary>
     Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken);
+
+    /// <summary>Returns null if a contract reports the EIP-712 domain of an escrow with the specified name, or a message with the difference.</summary>
+    Task<string?> CheckEscrowAsync(ReadOnlyMemory<byte> escrow, string domainName, CancellationToken cancellationToken);
 }
 
 /// <summary>A channel's state in the escrow contract. Addresses are 20 bytes, and amounts are in token units.</summary>
@@ -51,6 +54,12 @@ internal sealed record EscrowChannel(
 {
     /// <summary>The time from which the payer can withdraw, in Unix seconds, or 0 if the payer has not requested a close.</summary>
     public ulong WithdrawableAt { get; init; }
+
+    /// <summary>The number of refunds so far. Only the batch domain counts them.</summary>
+    public ulong RefundNonce { get; init; }
+
+    /// <summary>The amount that all of the receiver's channels have claimed and that is not yet transferred to the receiver. Batch domain only.</summary>
+    public UInt128 AwaitingPayout { get; init; }
 
     /// <summary>The number of the block at which the state was read.</summary>
     public ulong BlockNumber { get; init; }

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Text.Json;
 
 namespace Hyperspace.Actors.Chain;
 
@@ -8,6 +9,12 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal interface IEvmNode
 {
+    /// <summary>Reads the chain at confirmed blocks.</summary>
+    ConfirmedBlocks Confirmed { get; }
+
+    /// <summary>Calls any JSON-RPC method and returns the <c>result</c> of the response.</summary>
+    Task<JsonElement> InvokeAsync(string method, CancellationToken cancellationToken, params object[] arguments);
+
     /// <summary>Calls a contract at the latest block and returns its return data.</summary>
     Task<byte[]> CallAsync(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken);
 
@@ -31,6 +38,23 @@ internal interface IEvmNode
 
     /// <summary>Returns the hash of the block with the specified number, or null if there is no such block.</summary>
     Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken);
+}
+
+/// <summary>Extension methods for <see cref="IEvmNode"/>.</summary>
+internal static class EvmNodeExtensions
+{
+    /// <summary>Calls a contract at the latest block. The return data is empty if the address has no contract or the contract reverts the call.</summary>
+    public static async Task<byte[]> TryCallAsync(this IEvmNode node, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await node.CallAsync(to, data, cancellationToken);
+        }
+        catch (EvmRpcException e) when (e.IsRevert)
+        {
+            return [];
+        }
+    }
 }
 
 /// <summary>The EIP-1559 gas price.</summary>

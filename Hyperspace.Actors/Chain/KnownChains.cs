@@ -25,14 +25,12 @@ public static class KnownChains
     /// <summary>The environment variable whose URL replaces all built-in RPC and facilitator URLs. Tests set it so that they reach no public service.</summary>
     public const string UrlOverrideVariable = "HYPERSPACE_BUILT_IN_CHAIN_URL";
 
-    private const string PayAiFacilitator = "https://facilitator.payai.network";
-
     /// <summary>The Base mainnet.</summary>
     public static KnownChain Base { get; } =
         new("base", 8453, Usdc("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"), 5)
         {
             RpcUrl = PublicUrl("https://mainnet.base.org"),
-            FacilitatorUrl = PublicUrl(PayAiFacilitator),
+            FacilitatorUrl = PublicUrl("https://x402.dexter.cash"),
             IsTestnet = false,
         };
 
@@ -41,7 +39,7 @@ public static class KnownChains
         new("base-sepolia", 84532, Usdc("0x036CbD53842c5426634e7929541eC2318f3dCF7e", "USDC"), 5)
         {
             RpcUrl = PublicUrl("https://sepolia.base.org"),
-            FacilitatorUrl = PublicUrl(PayAiFacilitator),
+            FacilitatorUrl = PublicUrl("https://x402.org/facilitator"),
             IsTestnet = true,
         };
 

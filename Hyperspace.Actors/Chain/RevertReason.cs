@@ -16,14 +16,18 @@ internal static class RevertReason
                 "ChannelAlreadyExists()",
                 "ChannelFinalized()",
                 "ChannelNotFound()",
+                "ClaimExceedsBalance()",
+                "ClaimExceedsCeiling()",
                 "CloseNotReady()",
                 "DepositOverflow()",
                 "InvalidPayee()",
+                "InvalidRefundNonce()",
                 "InvalidSignature()",
                 "NotPayee()",
                 "NotPayer()",
                 "Reentered()",
                 "TransferFailed()",
+                "WithdrawDelayOutOfRange()",
                 "ZeroDeposit()",
             ]
     ).ToDictionary(name => Convert.ToHexStringLower(Abi.GetSelector(name)), name => name[..^2]);

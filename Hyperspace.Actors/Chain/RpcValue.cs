@@ -13,6 +13,9 @@ internal static class RpcValue
 {
     private const int MaxQuantityDigits = 64;
 
+    /// <summary>Formats a number as a quantity.</summary>
+    public static string Format(ulong number) => "0x" + number.ToString("x", CultureInfo.InvariantCulture);
+
     /// <summary>Parses a data value from a JSON-RPC result.</summary>
     /// <exception cref="IOException">The value is not valid data or does not have the expected size.</exception>
     public static byte[] ReadData(JsonElement result, int? size = null) =>

@@ -12,6 +12,11 @@ public sealed record ChainOptions
     /// <summary>The URL of the chain's JSON-RPC endpoint. The URL may contain an API key, so it never appears in logs or responses.</summary>
     public required Uri RpcUrl { get; init; }
 
+    /// <summary>
+    /// The URL of an independent JSON-RPC endpoint that must confirm every read of an escrow, or null to trust <see cref="RpcUrl"/> alone. The URL is a secret.
+    /// </summary>
+    public Uri? SecondRpcUrl { get; init; }
+
     /// <summary>The token that payments are made in.</summary>
     public required ChainToken Token { get; init; }
 

@@ -57,11 +57,14 @@ public static class MicropaymentsExtensions
                         registry.Get<ActorKeys.PayeeChannels>(),
                         registry.Get<ActorKeys.Channels>(),
                         AcceptedPaymentTerms.GetAllTerms(identity, options),
-                        new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), identity.Wallet),
+                        Escrows.Get(resolver),
                         identity,
                         options.RefundsFailedCalls,
                         resolver.GetService<TimeProvider>()
                     ).Register(resolver.GetService<IRpc>());
+                    new EscrowRelayRpc(Escrows.Get(resolver), resolver.GetService<DailyQuotas>(), resolver.GetService<TimeProvider>()).Register(
+                        resolver.GetService<IRpc>()
+                    );
                 }
             );
 
@@ -83,7 +86,7 @@ public static class MicropaymentsExtensions
                     var payer = new PayerContext(
                         resolver.GetService<PeerIdentity>(),
                         new PayeeClient(createCall(system, resolver), timeouts.CallTimeout),
-                        new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), resolver.GetService<PeerIdentity>().Wallet),
+                        Escrows.Get(resolver),
                         resolver.GetService<PeerOptions>().ChannelDepositMicro,
                         resolver.GetService<PeerOptions>().VoucherWindow,
                         resolver.GetService<TimeProvider>(),
@@ -103,7 +106,7 @@ public static class MicropaymentsExtensions
                     var payee = new PayeeContext(
                         new(identity.PeerId.ToString()),
                         AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
-                        new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), identity.Wallet),
+                        Escrows.Get(resolver),
                         resolver.GetService<DailyQuotas>(),
                         resolver.GetService<TimeProvider>()
                     );

@@ -51,7 +51,7 @@ public static class OnChainExtensions
         return builder.WithLocalSingleton<ActorKeys.ChannelWatch>("channel-watch", (_, registry, resolver) =>
         {
             var identity = resolver.GetService<PeerIdentity>();
-            var escrows = new Escrows(resolver.GetService<IChains>(), new ChainSubmitter(registry), identity.Wallet);
+            var escrows = Escrows.Get(resolver);
 
             // A host can register its own policy as a service.
             var policy = resolver.GetService<ChannelWatchPolicy>() ?? watch;

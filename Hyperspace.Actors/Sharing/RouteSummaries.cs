@@ -35,6 +35,7 @@ internal static class RouteSummaries
             RpcMethods.ChannelOpen or RpcMethods.ChannelTopUp => new(SharedKinds.Payment, "Channel deposits"),
             RpcMethods.SettlementPut => new(SharedKinds.Payment, "Settlement: the net amounts between this peer and the recipient"),
             RpcMethods.ChannelClose => new(SharedKinds.Payment, "Request to close a channel"),
+            RpcMethods.EscrowRelay => new(SharedKinds.Payment, "Signed escrow transactions for the recipient to send"),
             RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),
             RpcMethods.IndexSearch => new(SharedKinds.Search, "Index search by 12-bit prefixes of term hashes"),
             RpcMethods.IndexGet => new(SharedKinds.Search, "Index read by the hash of a peer, public tool or public task type"),

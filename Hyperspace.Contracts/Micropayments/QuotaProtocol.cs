@@ -14,6 +14,9 @@ public enum QuotaKind
 
     /// <summary>The estimated growth of the payments journal that all strangers together cause on credit channels, in bytes.</summary>
     StrangerJournal,
+
+    /// <summary>The estimated gas of the escrow transactions that this peer relays for all strangers together.</summary>
+    RelayGas,
 }
 
 /// <summary>Commands for the daily quotas. No command changes a limit: limits are set only at startup.</summary>

@@ -80,6 +80,7 @@ internal static class ChainsFile
             "chain",
             "chainId",
             "rpcUrl",
+            "secondRpcUrl",
             "token",
             "escrow",
             "legacyEscrow",
@@ -111,6 +112,7 @@ internal static class ChainsFile
             RpcUrl = ParseUrl(node, "rpcUrl")
                 ?? known?.RpcUrl
                 ?? throw node.CreateError("rpcUrl", "is missing. Specify the chain's JSON-RPC URL, or env:NAME to read the URL from an environment variable"),
+            SecondRpcUrl = ParseUrl(node, "secondRpcUrl"),
             Token = node.Has("token")
                 ? ParseToken(node.GetObject("token"))
                 : known?.Token ?? throw node.CreateError("token", "is missing. Specify the address, name, version and currency of the payment token"),

@@ -210,6 +210,11 @@ public sealed class ChainActorTests
     {
         private static readonly Random Random = new(5);
 
+        public ConfirmedBlocks Confirmed => node.Confirmed;
+
+        public Task<System.Text.Json.JsonElement> InvokeAsync(string method, CancellationToken cancellationToken, params object[] arguments) =>
+            node.InvokeAsync(method, cancellationToken, arguments);
+
         public Task<byte[]> CallAsync(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken) =>
             node.CallAsync(to, data, cancellationToken);
 

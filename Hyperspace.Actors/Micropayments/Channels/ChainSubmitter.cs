@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Contracts;
@@ -10,44 +11,53 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>Sends transactions from this peer's wallet through the chain actor, and waits for their results.</summary>
 internal sealed class ChainSubmitter(IReadOnlyActorRegistry registry)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private const int Waits = 30;
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Sends a transaction at most once per intent ID, and waits up to a minute until it is final.</summary>
+    /// <summary>Returns the status of an intent, or null if the intent is unknown or the chain actor did not respond.</summary>
+    public async Task<ChainIntentStatus?> GetStatusAsync(string intentId) =>
+        (await AskAsync(new ChainCommands.Get(intentId)).ConfigureAwait(false) as ChainIntentView)?.Status;
+
+    /// <summary>Queues a transaction at most once per intent ID, and returns whether it is queued.</summary>
+    public async Task<bool> QueueAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data) =>
+        await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false) is ChainIntentView;
+
+    /// <summary>Sends a transaction at most once per intent ID, and waits up to a minute until it is final. Does not wait for missing gas.</summary>
     public async Task<EscrowResult> RunAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data)
     {
-        if (!registry.TryGet<ActorKeys.Chain>(out var chain))
+        var reply = await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false);
+        for (
+            var i = 0;
+            i < Waits && reply is ChainIntentView { Status: ChainIntentStatus.Pending } pending && (i == 0 || !GasFunds.IsShortage(pending.Error));
+            i++
+        )
         {
-            return Pending($"Transaction {intentId} is waiting for the peer to start.");
+            reply = await AskAsync(new ChainCommands.Await(intentId, WaitTimeout)).ConfigureAwait(false);
         }
 
+        return reply switch
+        {
+            ChainIntentView { Status: ChainIntentStatus.Confirmed } view => new EscrowResult(null, view.TransactionHash),
+            ChainIntentView { Status: ChainIntentStatus.Pending } view => EscrowResult.Pending(
+                $"Transaction {intentId} is not final yet. {view.Error ?? "Processing continues in the background."}"
+            ),
+            ChainIntentView view => EscrowResult.Failed($"Transaction {intentId} failed and had no effect: {view.Error}"),
+            Refusal refusal => EscrowResult.Pending($"The status of transaction {intentId} is unknown. {refusal.Message}"),
+            _ => throw new InvalidOperationException($"Unexpected reply from the chain actor: {reply.GetType().Name}."),
+        };
+    }
+
+    private async Task<object> AskAsync(object command)
+    {
         try
         {
-            var reply = await chain
-                .Ask<object>(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data)), ChannelLimits.AskTimeout)
-                .ConfigureAwait(false);
-            if (reply is ChainIntentView { Status: ChainIntentStatus.Pending })
-            {
-                reply = await chain.Ask<object>(new ChainCommands.Await(intentId, Timeout), Timeout + ChannelLimits.AskTimeout).ConfigureAwait(false);
-            }
-
-            return reply switch
-            {
-                ChainIntentView { Status: ChainIntentStatus.Confirmed } view => new EscrowResult(null, view.TransactionHash),
-                ChainIntentView { Status: ChainIntentStatus.Pending } => Pending(
-                    $"Transaction {intentId} is not final yet. Processing continues in the background."
-                ),
-                ChainIntentView view => new EscrowResult(
-                    new Refusal(ErrorCodes.ChannelRefused, $"Transaction {intentId} failed and had no effect: {view.Error}")
-                ),
-                Refusal refusal => Pending(refusal.Message),
-                _ => throw new InvalidOperationException($"Unexpected reply from the chain actor: {reply.GetType().Name}."),
-            };
+            return registry.TryGet<ActorKeys.Chain>(out var chain)
+                ? await chain.Ask<object>(command, WaitTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false)
+                : new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
         }
         catch (AskTimeoutException)
         {
-            return Pending($"The status of transaction {intentId} is unknown. Processing continues in the background.");
+            return new Refusal(ErrorCodes.Timeout, "Processing continues in the background.");
         }
     }
-
-    private static EscrowResult Pending(string message) => new(new Refusal(ErrorCodes.PaymentPending, message));
 }

@@ -83,6 +83,24 @@ internal static class ChannelLimits
     /// <summary>The maximum number of streams per channel that can wait for vouchers. Further streams fail with RATE_LIMITED.</summary>
     public const int MaxWaitingStreams = 256;
 
+    /// <summary>The maximum number of channels that one transaction claims. Public facilitators reject larger batches.</summary>
+    public const int MaxClaimsPerTransaction = 25;
+
+    /// <summary>The maximum size of a request to relay a transaction, in bytes.</summary>
+    public const int MaxRelayBytes = 16 * 1024;
+
+    /// <summary>The minimum amount that a transaction must move for this peer to pay its gas on behalf of another peer, in micro-units.</summary>
+    public const ulong MinRelayedMicro = 10_000;
+
+    /// <summary>The gas that this peer spends per day on transactions that it relays for all strangers together. It covers about 30 transactions.</summary>
+    public const ulong RelayGasPerDay = 5_000_000;
+
+    /// <summary>The maximum fee per gas at which this peer accepts a transaction to relay, in wei.</summary>
+    public const ulong MaxRelayFeePerGasWei = 5_000_000_000;
+
+    /// <summary>The maximum number of relay requests per minute from all strangers together. Each request causes several requests to the RPC node.</summary>
+    public const int MaxRelayRequestsPerMinute = 30;
+
     /// <summary>The minimum number of writes between snapshots.</summary>
     public const int SnapshotEvery = 500;
 

@@ -72,7 +72,8 @@ internal sealed partial class ChannelRpc(
             ? new PayeeChannelCommands.Open(ChannelIds.ToId(channelId.Span), caller, channel, binding) { MustBeFirst = true }
             : null;
 
-    private static void Serve<TRequest>(
+    /// <summary>Registers the handler of a unary RPC method.</summary>
+    public static void Serve<TRequest>(
         IRpc rpc,
         string method,
         MessageParser<TRequest> parser,

@@ -42,7 +42,8 @@ internal interface IEscrow
 
     /// <summary>
     /// Reads a channel's confirmed state. The state is null if the channel never held funds. In the batch domain, a refund or withdrawal lowers the deposit,
-    /// and a channel is never finalized. Returns PEER_UNREACHABLE if the chain cannot be queried or the node is behind an earlier read.
+    /// a channel is never finalized, and the state is also null after everything was withdrawn. Returns PEER_UNREACHABLE if the chain cannot be queried or the
+    /// node is behind.
     /// </summary>
     Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(EscrowTarget channel, CancellationToken cancellationToken);
 
@@ -106,4 +107,10 @@ internal sealed record EscrowResult(Refusal? Refusal, string? TransactionHash = 
 {
     /// <summary>Whether the operation failed permanently and had no effect.</summary>
     public bool IsFailed => Refusal?.Code == ErrorCodes.ChannelRefused;
+
+    /// <summary>Creates the result of an operation that must be repeated.</summary>
+    public static EscrowResult Pending(string message) => new(new Refusal(ErrorCodes.PaymentPending, message));
+
+    /// <summary>Creates the result of an operation that failed permanently.</summary>
+    public static EscrowResult Failed(string message) => new(new Refusal(ErrorCodes.ChannelRefused, message));
 }

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 
@@ -12,10 +11,12 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// This project's escrow contract, <c>contracts/src/PaymentEscrow.sol</c>. The wallet sends every transaction and pays its gas. The ID and call data of each
 /// transaction are derived from the channel, so retrying after a crash does not send a second transaction.
 /// </summary>
-internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, ReadOnlyMemory<byte> address, ChainSubmitter submitter, IWallet wallet) : IEscrow
+internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, ReadOnlyMemory<byte> address, EscrowServices services) : IEscrow
 {
     /// <summary>An expiry in the year 2100, for authorizations that only this peer submits.</summary>
     public const ulong NoExpiry = 4_102_444_800;
+
+    private readonly EscrowVerification _verification = new(stop => reader.CheckEscrowAsync(address, VoucherDomain.GetName(domain), stop), services.Time);
 
     public ChainOptions Chain => reader.Options;
 
@@ -23,37 +24,14 @@ internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, Re
 
     public ReadOnlyMemory<byte> Address => address;
 
-    public Task<Refusal?> VerifyAsync(CancellationToken cancellationToken) => Task.FromResult<Refusal?>(null);
+    public Task<Refusal?> VerifyAsync(CancellationToken cancellationToken) => _verification.GetAsync(cancellationToken);
 
-    public async Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(EscrowTarget channel, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return (await reader.GetChannelAsync(address, ChannelIds.ToBytes(channel.Id), cancellationToken).ConfigureAwait(false), null);
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
-        {
-            var reason = e is IOException ? e.Message : "The request timed out.";
-            return (null, new Refusal(ErrorCodes.PeerUnreachable, $"Could not read channel {channel.Id} from chain {Chain.ChainId}. {reason}"));
-        }
-    }
+    public Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(EscrowTarget channel, CancellationToken cancellationToken) =>
+        Escrows.ReadAsync(channel, () => reader.GetChannelAsync(address, ChannelIds.ToBytes(channel.Id), cancellationToken));
 
-    public Task<EscrowResult> DepositAsync(EscrowTarget channel, ulong depositMicro, ulong newDepositMicro, ulong validBefore)
-    {
-        var (id, terms) = (ChannelIds.ToBytes(channel.Id), channel.Terms);
-        var salt = new byte[32];
-        BinaryPrimitives.WriteUInt64BigEndian(salt.AsSpan(24), newDepositMicro);
-        var nonce = depositMicro == 0 ? id : EscrowCalls.TopUpNonce(id, salt);
-        var authorization = new TransferAuthorization(wallet.Address, address, newDepositMicro - depositMicro, 0, validBefore, nonce);
-        var token = new TokenDomain(Chain.Token.Name, Chain.Token.Version, Chain.ChainId, Chain.Token.Address.Span);
-        var signature = wallet.SignDigest(authorization.ReceiveDigest(token));
-        return depositMicro == 0
-            ? RunAsync(
-                $"open-{channel.Id}",
-                EscrowCalls.OpenWithAuthorization(terms.Payee.Span, terms.Token.Span, terms.Salt.Span, terms.AuthorizedSigner.Span, authorization, signature)
-            )
-            : RunAsync($"top-up-{channel.Id}-{newDepositMicro}", EscrowCalls.TopUpWithAuthorization(id, salt, authorization, signature));
-    }
+    public async Task<EscrowResult> DepositAsync(EscrowTarget channel, ulong depositMicro, ulong newDepositMicro, ulong validBefore) =>
+        await _verification.RefuseDepositAsync().ConfigureAwait(false)
+        ?? await SendDepositAsync(channel, depositMicro, newDepositMicro, validBefore).ConfigureAwait(false);
 
     public async Task<EscrowResult> ClaimAsync(IReadOnlyList<EscrowClaim> claims)
     {
@@ -81,7 +59,27 @@ internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, Re
     public Task<EscrowResult> FinishWithdrawalAsync(EscrowTarget channel, int attempt) =>
         RunAsync(GetIntentId("withdraw", channel, attempt), EscrowCalls.Withdraw(ChannelIds.ToBytes(channel.Id)));
 
+    private Task<EscrowResult> SendDepositAsync(EscrowTarget channel, ulong depositMicro, ulong newDepositMicro, ulong validBefore)
+    {
+        var (id, terms) = (ChannelIds.ToBytes(channel.Id), channel.Terms);
+        var salt = new byte[32];
+        BinaryPrimitives.WriteUInt64BigEndian(salt.AsSpan(24), newDepositMicro);
+        var nonce = depositMicro == 0 ? id : EscrowCalls.TopUpNonce(id, salt);
+        var authorization = new TransferAuthorization(services.Wallet.Address, address, newDepositMicro - depositMicro, 0, validBefore, nonce);
+        var token = new TokenDomain(Chain.Token.Name, Chain.Token.Version, Chain.ChainId, Chain.Token.Address.Span);
+        var signature = services.Wallet.SignDigest(authorization.ReceiveDigest(token));
+
+        // A step that failed can be signed again with a later expiry, which needs a new intent.
+        var suffix = validBefore == NoExpiry ? "" : $"-{validBefore}";
+        return depositMicro == 0
+            ? RunAsync(
+                $"open-{channel.Id}{suffix}",
+                EscrowCalls.OpenWithAuthorization(terms.Payee.Span, terms.Token.Span, terms.Salt.Span, terms.AuthorizedSigner.Span, authorization, signature)
+            )
+            : RunAsync($"top-up-{channel.Id}-{newDepositMicro}{suffix}", EscrowCalls.TopUpWithAuthorization(id, salt, authorization, signature));
+    }
+
     private static string GetIntentId(string operation, EscrowTarget channel, int attempt) => $"{operation}-{channel.Id}{(attempt > 1 ? $"-{attempt}" : "")}";
 
-    private Task<EscrowResult> RunAsync(string intentId, byte[] data) => submitter.RunAsync(intentId, Chain.ChainId, address, data);
+    private Task<EscrowResult> RunAsync(string intentId, byte[] data) => services.Submitter.RunAsync(intentId, Chain.ChainId, address, data);
 }

@@ -80,7 +80,8 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         TypedData.WriteDigest(_separator, encoded, digest);
     }
 
-    private static string GetName(ChannelDomain domain) =>
+    /// <summary>Returns the EIP-712 name of a domain.</summary>
+    public static string GetName(ChannelDomain domain) =>
         domain switch
         {
             ChannelDomain.Native => Native,

@@ -234,6 +234,10 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
                 $"The provider stores {limit} bytes of payment records a day for all strangers together, and too few are left. This request was not charged. "
                     + $"The quota {resets}. Ask the provider to trust this peer, or use another provider."
             ),
+            QuotaKind.RelayGas => new Refusal(
+                ErrorCodes.StrangerQuotaExceeded,
+                $"This peer pays {limit} gas a day for all strangers together, and too little is left. No transaction was sent. The quota {resets}."
+            ),
             _ => new Refusal(
                 ErrorCodes.StrangerQuotaExceeded,
                 $"The provider serves all strangers together {limit} free calls a day (--stranger-calls), and none are left. The tool did not run. "

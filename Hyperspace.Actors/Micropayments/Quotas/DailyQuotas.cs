@@ -24,7 +24,10 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
     public DailyQuota StrangerJournal { get; } =
         new(QuotaKind.StrangerJournal, Math.Max(options.StrangerCreditMicro / Amount.Scale, 1) * ChannelLimits.StrangerJournalBytes, registry, time);
 
-    private IEnumerable<DailyQuota> All => [Spending, StrangerCredit, StrangerCalls, StrangerJournal];
+    /// <summary>The gas for relayed escrow transactions that all strangers share.</summary>
+    public DailyQuota RelayGas { get; } = new(QuotaKind.RelayGas, ChannelLimits.RelayGasPerDay, registry, time);
+
+    private IEnumerable<DailyQuota> All => [Spending, StrangerCredit, StrangerCalls, StrangerJournal, RelayGas];
 
     /// <summary>Returns the quota of a kind.</summary>
     public DailyQuota Get(QuotaKind kind) => All.First(quota => quota.Kind == kind);
@@ -50,5 +53,6 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
         StrangerCredit.Dispose();
         StrangerCalls.Dispose();
         StrangerJournal.Dispose();
+        RelayGas.Dispose();
     }
 }

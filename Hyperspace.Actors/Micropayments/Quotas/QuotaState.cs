@@ -4,7 +4,14 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Quotas;
 
 /// <summary>The leased totals of the daily quotas on one UTC day. Each change is persisted as a whole state. This type is immutable and does no I/O.</summary>
-internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong StrangerCreditMicro = 0, ulong StrangerCalls = 0, ulong StrangerJournalBytes = 0)
+internal sealed record QuotaState(
+    int Day,
+    ulong SpendingMicro = 0,
+    ulong StrangerCreditMicro = 0,
+    ulong StrangerCalls = 0,
+    ulong StrangerJournalBytes = 0,
+    ulong RelayGas = 0
+)
 {
     /// <summary>The journal format of the state (<c>quotas_journal.proto</c>).</summary>
     public static JournalFormat Format { get; } =
@@ -18,8 +25,9 @@ internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong Strang
                     StrangerCreditMicro = s.StrangerCreditMicro,
                     StrangerCalls = s.StrangerCalls,
                     StrangerJournalBytes = s.StrangerJournalBytes,
+                    RelayGas = s.RelayGas,
                 },
-            m => new(m.Day, m.SpendingMicro, m.StrangerCreditMicro, m.StrangerCalls, m.StrangerJournalBytes)
+            m => new(m.Day, m.SpendingMicro, m.StrangerCreditMicro, m.StrangerCalls, m.StrangerJournalBytes, m.RelayGas)
         );
 
     /// <summary>Returns the UTC day of a time, in days since the Unix epoch.</summary>
@@ -35,6 +43,7 @@ internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong Strang
             QuotaKind.Spending => SpendingMicro,
             QuotaKind.StrangerCredit => StrangerCreditMicro,
             QuotaKind.StrangerJournal => StrangerJournalBytes,
+            QuotaKind.RelayGas => RelayGas,
             _ => StrangerCalls,
         };
 
@@ -60,6 +69,7 @@ internal sealed record QuotaState(int Day, ulong SpendingMicro = 0, ulong Strang
             QuotaKind.Spending => this with { SpendingMicro = used },
             QuotaKind.StrangerCredit => this with { StrangerCreditMicro = used },
             QuotaKind.StrangerJournal => this with { StrangerJournalBytes = used },
+            QuotaKind.RelayGas => this with { RelayGas = used },
             _ => this with { StrangerCalls = used },
         };
 }

@@ -36,6 +36,9 @@ internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader
     public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken) =>
         Task.FromResult(false);
 
+    public Task<string?> CheckEscrowAsync(ReadOnlyMemory<byte> escrow, string domainName, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>(null);
+
     public Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
         IsDown ? throw new IOException("down") : Task.FromResult(Channel);
 

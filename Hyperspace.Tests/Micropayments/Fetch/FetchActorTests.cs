@@ -429,6 +429,9 @@ public sealed class FetchActorTests : IAsyncLifetime
 
         public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) => throw new NotSupportedException();
 
+        public Task<string?> CheckEscrowAsync(ReadOnlyMemory<byte> escrow, string domainName, CancellationToken cancellationToken) =>
+            Task.FromResult<string?>(null);
+
         public Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
     }

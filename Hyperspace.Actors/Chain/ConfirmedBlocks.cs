@@ -1,0 +1,96 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Evm;
+
+namespace Hyperspace.Actors.Chain;
+
+/// <summary>A block of a chain.</summary>
+/// <param name="Number">The block number.</param>
+/// <param name="Time">The block's timestamp, in Unix seconds.</param>
+/// <param name="Hash">The block hash (<c>0x…</c>).</param>
+internal sealed record EvmBlock(ulong Number, ulong Time, string Hash);
+
+/// <summary>
+/// Reads a chain at the newest block that has the required confirmations. Methods throw <see cref="IOException"/> if the node lags, or if a second node is
+/// configured and disagrees. This type is thread-safe.
+/// </summary>
+/// <param name="chain">The chain's configuration.</param>
+/// <param name="node">The chain's node.</param>
+/// <param name="second">The node that must return the same results, or null.</param>
+/// <param name="time">The time provider.</param>
+internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNode? second, TimeProvider time)
+{
+    private readonly Lock _gate = new();
+    private EvmBlock? _newest;
+
+    /// <summary>Returns the newest confirmed block. Its number is never lower than that of an earlier result.</summary>
+    public async Task<EvmBlock> GetAsync(CancellationToken cancellationToken)
+    {
+        var known = Volatile.Read(ref _newest);
+        var head = await GetHeadAsync(node, "node", known, cancellationToken);
+        var height = second is null ? head.Number : Math.Min(head.Number, (await GetHeadAsync(second, "second node", known, cancellationToken)).Number);
+
+        // The servers behind one URL often differ by a block or two, so a head that is slightly lower than before is not an error.
+        var number = Math.Max(height - Math.Min(height, (ulong)chain.Confirmations), known?.Number ?? 0);
+        var block =
+            number == head.Number ? head
+            : number == known?.Number ? known
+            : await GetBlockAsync(node, RpcValue.Format(number), cancellationToken);
+        if (second is not null && block != known && block != await GetBlockAsync(second, RpcValue.Format(number), cancellationToken))
+        {
+            throw Disagreement(number);
+        }
+
+        lock (_gate)
+        {
+            _newest = _newest?.Number > block.Number ? _newest : block;
+        }
+
+        return block;
+    }
+
+    /// <summary>Calls a contract at a confirmed block and returns its return data.</summary>
+    public async Task<byte[]> CallAsync(EvmBlock block, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
+    {
+        object[] arguments = [new { to = Hex.Encode(to.Span), data = Hex.Encode(data.Span) }, RpcValue.Format(block.Number)];
+        var result = RpcValue.ReadData(await node.InvokeAsync("eth_call", cancellationToken, arguments));
+        var other = second is null ? result : RpcValue.ReadData(await second.InvokeAsync("eth_call", cancellationToken, arguments));
+        return result.AsSpan().SequenceEqual(other) ? result : throw Disagreement(block.Number);
+    }
+
+    private async Task<EvmBlock> GetHeadAsync(IEvmNode source, string name, EvmBlock? known, CancellationToken cancellationToken)
+    {
+        var head = await GetBlockAsync(source, "latest", cancellationToken);
+        if (head.Number < known?.Number)
+        {
+            throw new IOException(
+                $"The {name} for chain {chain.ChainId} ({chain.Name}) is behind: it is at block {head.Number}, but block {known.Number} was already read. "
+                    + "Wait for it to catch up, or change the RPC URL."
+            );
+        }
+
+        // A chain without confirmations is a development chain, which mines blocks only on demand.
+        var age = time.GetUtcNow().ToUnixTimeSeconds() - (double)head.Time;
+        return chain.Confirmations > 0 && age > ChainLimits.MaxHeadAge.TotalSeconds
+            ? throw new IOException(
+                $"The {name} for chain {chain.ChainId} ({chain.Name}) is behind: its latest block is {age / 60:F0} minutes old "
+                    + $"(maximum {ChainLimits.MaxHeadAge.TotalMinutes}). Check this computer's clock, or change the RPC URL."
+            )
+            : head;
+    }
+
+    private async Task<EvmBlock> GetBlockAsync(IEvmNode source, string tag, CancellationToken cancellationToken)
+    {
+        var block = await source.InvokeAsync("eth_getBlockByNumber", cancellationToken, tag, false);
+        return
+            block.ValueKind == System.Text.Json.JsonValueKind.Object
+            && block.TryGetProperty("number", out var number)
+            && block.TryGetProperty("timestamp", out var timestamp)
+            && block.TryGetProperty("hash", out var hash)
+            && (tag == "latest" || RpcValue.Format(RpcValue.ReadUInt64(number)) == tag)
+            ? new EvmBlock(RpcValue.ReadUInt64(number), RpcValue.ReadUInt64(timestamp), Hex.Encode(RpcValue.ReadData(hash, Keccak256.Size)))
+            : throw new IOException($"The node for chain {chain.ChainId} ({chain.Name}) did not return block {tag}. It may be behind.");
+    }
+
+    private IOException Disagreement(ulong number) =>
+        new($"The two nodes for chain {chain.ChainId} ({chain.Name}) disagree about block {number}, so neither is trusted. Check rpcUrl and secondRpcUrl.");
+}

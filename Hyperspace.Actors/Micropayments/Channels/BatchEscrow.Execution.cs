@@ -1,0 +1,135 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>The part of the escrow that repeats the steps of an operation until the confirmed state shows its result.</summary>
+internal sealed partial class BatchEscrow
+{
+    // Public nodes limit the range of a log query.
+    private const ulong LogBlocks = 500;
+
+    private async Task<(EscrowResult Result, bool HasNoRoute)> ExecuteAsync(BatchOperation operation, bool isPeerOnly = false)
+    {
+        var started = _services.Time.GetTimestamp();
+        try
+        {
+            while (true)
+            {
+                var block = await _node.Confirmed.GetAsync(CancellationToken.None).ConfigureAwait(false);
+                var state = await ReadStateAsync(operation, block).ConfigureAwait(false);
+                var step = operation.Decide(state);
+                if (step.Result is { } result)
+                {
+                    return (result.Refusal is null ? new(null, await FindTransactionAsync(operation, block).ConfigureAwait(false)) : result, false);
+                }
+
+                if (_services.Time.GetElapsedTime(started) >= _services.Timeouts.Operation)
+                {
+                    return (EscrowResult.Pending($"The {operation.Name} is not confirmed on chain {Chain.ChainId} yet. The peer keeps checking."), false);
+                }
+
+                // Steps are signed only from confirmed state, which a reorg cannot make unsafe. Unconfirmed changes may already be this step's effect.
+                if (Chain.Confirmations > 0 && await HasChangedAsync(operation, state).ConfigureAwait(false))
+                {
+                    await Task.Delay(_services.Timeouts.PollInterval, _services.Time).ConfigureAwait(false);
+                }
+                else if (await SendAsync(operation, step, state, isPeerOnly).ConfigureAwait(false) is { } obstacle)
+                {
+                    return (obstacle, !obstacle.IsFailed);
+                }
+            }
+        }
+        catch (IOException e)
+        {
+            return (EscrowResult.Pending($"The status of the {operation.Name} is unknown until the chain can be read. {e.Message}"), false);
+        }
+    }
+
+    private Task<BatchState> ReadStateAsync(BatchOperation operation, EvmBlock? block) =>
+        ReadStateAsync([.. operation.Channels.Select(channel => channel.Terms)], (operation as BatchOperation.Deposit)?.Nonce, block, CancellationToken.None);
+
+    /// <summary>Returns whether the latest block has changed a state. Checks repeatedly for the specified time.</summary>
+    private async Task<bool> HasChangedAsync(BatchOperation operation, BatchState state, TimeSpan wait = default)
+    {
+        var started = _services.Time.GetTimestamp();
+        var delay = _services.Timeouts.PollInterval / 16;
+        while (state.HasSameAmounts(await ReadStateAsync(operation, null).ConfigureAwait(false)))
+        {
+            if (_services.Time.GetElapsedTime(started) >= wait)
+            {
+                return false;
+            }
+
+            delay = TimeSpan.FromTicks(Math.Min(2 * delay.Ticks, _services.Timeouts.PollInterval.Ticks));
+            await Task.Delay(delay, _services.Time).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns the hash of the transaction that moved an operation's tokens, or null if the node's recent logs do not show it.</summary>
+    private async Task<string?> FindTransactionAsync(BatchOperation operation, EvmBlock block)
+    {
+        var terms = operation.Terms;
+        var id = Hex.Encode(ChannelIds.Compute(terms));
+        var from = block.Number - Math.Min(block.Number, LogBlocks);
+        try
+        {
+            var logs = operation switch
+            {
+                BatchOperation.Deposit deposit => await GetLogsAsync(
+                    Chain.Token.Address,
+                    "AuthorizationUsed(address,bytes32)",
+                    ToTopic(terms.Payer),
+                    Hex.Encode(deposit.Nonce)
+                ),
+                BatchOperation.StartWithdrawal => await GetLogsAsync(Address, "WithdrawInitiated(bytes32,uint128,uint40)", id),
+                BatchOperation.FinishWithdrawal => await GetLogsAsync(Address, "WithdrawFinalized(bytes32,address,uint128)", id),
+                BatchOperation.Payout when await GetPayoutAsync() is [_, ..] payout => payout,
+                BatchOperation.Payout { Refunds: true } => await GetLogsAsync(Address, "Refunded(bytes32,address,uint128)", id),
+                _ => [],
+            };
+            return logs.LastOrDefault().Hash;
+        }
+        catch (IOException)
+        {
+            // The hash is informational, and some nodes serve no logs.
+            return null;
+        }
+
+        async Task<List<(ulong Block, string Hash)>> GetPayoutAsync()
+        {
+            var ids = operation.Channels.Select(channel => Hex.Encode(ChannelIds.Compute(channel.Terms))).ToArray();
+            if (await GetLogsAsync(Address, "Claimed(bytes32,address,uint128,uint128)", [ids]) is not [.., var claimed])
+            {
+                return [];
+            }
+
+            var settled = await GetLogsAsync(Address, "Settled(address,address,address,uint128)", ToTopic(terms.Receiver), ToTopic(terms.Token));
+            return [.. settled.Where(log => log.Block >= claimed.Block).Take(1)];
+        }
+
+        async Task<List<(ulong Block, string Hash)>> GetLogsAsync(ReadOnlyMemory<byte> contract, string signature, params object[] topics)
+        {
+            var filter = new
+            {
+                address = Hex.Encode(contract.Span),
+                fromBlock = RpcValue.Format(from),
+                toBlock = RpcValue.Format(block.Number),
+                topics = topics.Prepend(Hex.Encode(Keccak256.Hash(System.Text.Encoding.ASCII.GetBytes(signature)))),
+            };
+            var logs = await _node.InvokeAsync("eth_getLogs", CancellationToken.None, filter).ConfigureAwait(false);
+            return logs.ValueKind == JsonValueKind.Array ? [.. logs.EnumerateArray().Select(ReadLog)] : [];
+        }
+
+        static string ToTopic(ByteString address) => Hex.Encode(AbiValue.Fixed(address.Span).Encoded);
+    }
+
+    private static (ulong Block, string Hash) ReadLog(JsonElement log) =>
+        log.ValueKind == JsonValueKind.Object && log.TryGetProperty("blockNumber", out var number) && log.TryGetProperty("transactionHash", out var hash)
+            ? (RpcValue.ReadUInt64(number), Hex.Encode(RpcValue.ReadData(hash, Keccak256.Size)))
+            : throw new IOException("The node returned an invalid log.");
+}

@@ -1,0 +1,79 @@
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>The part of the escrow that pays the gas for the other side of a channel.</summary>
+internal sealed partial class BatchEscrow
+{
+    /// <summary>Queues the signed calls of another peer as a transaction from this peer's wallet. Returns null, or the reason for declining.</summary>
+    /// <param name="calls">Calls whose channels all belong to this escrow.</param>
+    /// <param name="budget">The gas budget that applies to the caller, or null if the caller is trusted.</param>
+    /// <exception cref="IOException">The chain could not be queried.</exception>
+    public async Task<string?> RelayAsync(BatchCalls calls, DailyQuota? budget)
+    {
+        List<ChannelTerms> channels = [calls.Terms, .. calls.Claims.Select(claim => claim.Terms)];
+        var wallet = _services.Wallet.Address;
+        var isOwn = calls.Deposit is { } deposit
+            ? calls is { Claims.Count: 0, Refund: null, Settle: false }
+                && deposit.Salt.Length == Keccak256.Size
+                && calls.Terms.Payee.Span.SequenceEqual(wallet.Span)
+                && calls.Terms.Receiver.Span.SequenceEqual((Chain.PayoutAddress ?? wallet).Span)
+            : channels.TrueForAll(terms => terms.Payer.Span.SequenceEqual(wallet.Span) && terms.Receiver == calls.Terms.Receiver);
+        if (!isOwn)
+        {
+            return "This peer relays only deposits that pay it, and claims and refunds of its own deposits.";
+        }
+
+        var state = await ReadStateAsync(channels, null, null, CancellationToken.None).ConfigureAwait(false);
+        if (GetMovedMicro(calls, state) < ChannelLimits.MinRelayedMicro)
+        {
+            return $"This peer relays only transactions that move at least {BatchOperation.Format(ChannelLimits.MinRelayedMicro)}.";
+        }
+
+        var data = BatchContract.Encode(calls);
+        var (intentId, isPending) = await FindIntentAsync(data, state).ConfigureAwait(false);
+        if (isPending)
+        {
+            return null;
+        }
+
+        var (gas, revert) = await SimulateAsync(data).ConfigureAwait(false);
+        if (revert is not null)
+        {
+            return "The escrow contract would reject the transaction.";
+        }
+
+        var price = await _node.GetGasPriceAsync(CancellationToken.None).ConfigureAwait(false);
+        if (GasFunds.GetMaxFee(price) > ChannelLimits.MaxRelayFeePerGasWei || await CheckGasAsync(gas, price).ConfigureAwait(false) is not null)
+        {
+            return "This peer cannot pay the gas at the current price.";
+        }
+
+        if (budget is not null && await budget.TakeAsync(gas).ConfigureAwait(false) is { } exhausted)
+        {
+            return exhausted.Message;
+        }
+
+        return await _services.Submitter.QueueAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false)
+            ? null
+            : "This peer could not queue the transaction. Try again.";
+    }
+
+    private static UInt128 GetMovedMicro(BatchCalls calls, BatchState state)
+    {
+        var first = state.First;
+        UInt128 moved = calls.Deposit?.AmountMicro ?? 0;
+        foreach (var (claim, channel) in calls.Claims.Zip(state.Channels.Skip(1)).DistinctBy(pair => ChannelIds.ToId(ChannelIds.Compute(pair.First.Terms))))
+        {
+            moved += claim.TotalMicro - UInt128.Min(claim.TotalMicro, channel.Settled);
+        }
+
+        // A payout counts only as far as this peer's own channel can have contributed to it.
+        return moved
+            + UInt128.Min(calls.Refund?.AmountMicro ?? 0, first.Deposit - first.Settled)
+            + (calls.Settle ? UInt128.Min(first.AwaitingPayout, first.Settled) : 0);
+    }
+}

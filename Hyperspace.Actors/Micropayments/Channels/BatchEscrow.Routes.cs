@@ -1,0 +1,208 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Chain;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>
+/// The part of the escrow that gets a step onto the chain: through the facilitator, then with this peer's gas, then through the other peer. The contract
+/// executes each signed call at most once, so a second route is safe even if the first one is only slow.
+/// </summary>
+internal sealed partial class BatchEscrow
+{
+    private const int MaxIntentsPerStep = 100;
+
+    /// <summary>Tries each route until the escrow's state changes. Returns null if it did, or a result that explains why no route worked.</summary>
+    private async Task<EscrowResult?> SendAsync(BatchOperation operation, BatchStep step, BatchState state, bool isPeerOnly)
+    {
+        var (calls, data) = (step.Calls, step.PayerCall);
+        if (calls is not null)
+        {
+            calls = _signer.Sign(calls);
+            data = BatchContract.Encode(calls);
+        }
+
+        var (gas, revert) = await SimulateAsync(data!).ConfigureAwait(false);
+        if (revert is not null && step.Calls is { Deposit: null } && await RemoveRevertingAsync(step.Calls, state).ConfigureAwait(false) is { } rest)
+        {
+            (calls, data, gas, revert) = (rest.Calls, BatchContract.Encode(rest.Calls), rest.Gas, null);
+        }
+
+        if (revert is not null)
+        {
+            return await HasChangedAsync(operation, state).ConfigureAwait(false)
+                ? null
+                : await ExplainRevertAsync(operation, calls, revert).ConfigureAwait(false);
+        }
+
+        var routes = new List<Func<Task<Attempt>>>();
+        if (!isPeerOnly && calls is not null && Chain.FacilitatorUrl is not null)
+        {
+            routes.Add(() => SendToFacilitatorAsync(operation, calls, state));
+        }
+
+        if (!isPeerOnly)
+        {
+            routes.Add(() => SendFromWalletAsync(data!, gas, state));
+        }
+
+        if (calls is not null && operation.Channels.Select(channel => channel.CounterpartyPeerId).Distinct().ToList() is [{ } peer])
+        {
+            routes.Add(() => SendToPeerAsync(peer, calls));
+        }
+
+        var problems = new List<string>();
+        foreach (var route in routes)
+        {
+            var attempt = await route().ConfigureAwait(false);
+            if (await HasChangedAsync(operation, state, attempt.MayBeSent ? _services.Timeouts.Inclusion : default).ConfigureAwait(false))
+            {
+                return null;
+            }
+
+            problems.Add(attempt.Problem);
+        }
+
+        if (calls is not null && Chain.FacilitatorUrl is null)
+        {
+            problems.Add("A facilitator can pay the gas instead: set facilitatorUrl in chains.json.");
+        }
+
+        return Stalled(operation, string.Join(' ', problems));
+    }
+
+    private async Task<Attempt> SendToFacilitatorAsync(BatchOperation operation, BatchCalls calls, BatchState state)
+    {
+        // A facilitator requires a voucher above the claimed total with a deposit. One micro-unit more exposes the least.
+        var voucher = operation switch
+        {
+            BatchOperation.Deposit deposit => deposit.Voucher ?? _signer.SignVoucher(calls.Terms, (ulong)state.First.Settled + 1),
+            _ => ((BatchOperation.Payout)operation).Claims[0].Voucher,
+        };
+        var reply = await BatchFacilitator.SendAsync(Chain, calls, voucher).ConfigureAwait(false);
+        return new Attempt(reply.Error ?? "The facilitator reported success, but the chain does not show the transaction.", reply.MayHaveSubmitted);
+    }
+
+    private async Task<Attempt> SendFromWalletAsync(byte[] data, ulong gas, BatchState state)
+    {
+        var (intentId, isPending) = await FindIntentAsync(data, state).ConfigureAwait(false);
+        if (
+            !isPending && await CheckGasAsync(gas, await _node.GetGasPriceAsync(CancellationToken.None).ConfigureAwait(false)).ConfigureAwait(false) is { } lack
+        )
+        {
+            return new Attempt(lack, MayBeSent: false);
+        }
+
+        var result = await _services.Submitter.RunAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false);
+        return new Attempt(result.Refusal?.Message ?? "The node does not show the effect of a confirmed transaction.", MayBeSent: result.Refusal is null);
+    }
+
+    private async Task<Attempt> SendToPeerAsync(string peer, BatchCalls calls)
+    {
+        try
+        {
+            var frame = await _services.Call(PeerId.Parse(peer), RpcMethods.EscrowRelay, calls.ToByteArray(), ChannelLimits.ChainTimeout).ConfigureAwait(false);
+            return EscrowRelayReply.Parser.ParseFrom(frame.Span).RefusedMessage.Length > 0
+                ? new Attempt("The other peer declined to pay the gas.", MayBeSent: false)
+                : new Attempt("The other peer agreed to pay the gas, but the chain does not show the transaction yet.", MayBeSent: true);
+        }
+        catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
+        {
+            return new Attempt("The other peer could not be asked to pay the gas.", MayBeSent: false);
+        }
+    }
+
+    /// <summary>Returns the ID of the pending intent for a transaction, or an unused ID. A final intent did not complete the step, so it is skipped.</summary>
+    private async Task<(string IntentId, bool IsPending)> FindIntentAsync(byte[] data, BatchState state)
+    {
+        // The call data of a payout is always the same, so the ID also depends on the total that was paid out before.
+        var key = Hex.Encode(Keccak256.Hash([.. data, .. AbiValue.Number(state.PaidOut).Encoded]));
+        for (var attempt = 1; ; attempt++)
+        {
+            var id = $"batch-{Chain.ChainId}-{key}-{attempt}";
+            var status = await _services.Submitter.GetStatusAsync(id).ConfigureAwait(false);
+            if (status is null or ChainIntentStatus.Pending || attempt == MaxIntentsPerStep)
+            {
+                return (id, status is not null);
+            }
+        }
+    }
+
+    private Task<string?> CheckGasAsync(ulong gas, GasPrice price) =>
+        GasFunds.CheckAsync(_node, _services.Wallet.Address, Chain.ChainId, gas, price, CancellationToken.None);
+
+    private async Task<(ulong Gas, string? Revert)> SimulateAsync(byte[] data)
+    {
+        try
+        {
+            return (await _node.EstimateGasAsync(_services.Wallet.Address, Address, data, CancellationToken.None).ConfigureAwait(false), null);
+        }
+        catch (EvmRpcException e) when (e.IsRevert)
+        {
+            return (0, e.Message);
+        }
+    }
+
+    /// <summary>
+    /// Returns the signed part of the calls that the contract accepts, or null if there is none. One bad voucher, or a payer that the token has blocked, must
+    /// not delay the other claims until their payers withdraw.
+    /// </summary>
+    private async Task<(BatchCalls Calls, ulong Gas)?> RemoveRevertingAsync(BatchCalls calls, BatchState state)
+    {
+        (BatchCalls Calls, ulong Gas)? kept = null;
+        async Task TryAsync(Action<BatchCalls> add)
+        {
+            var more = kept?.Calls.Clone() ?? new BatchCalls { Terms = calls.Terms };
+            add(more);
+            more = _signer.Sign(more);
+            kept = await SimulateAsync(BatchContract.Encode(more)).ConfigureAwait(false) is (var gas, null) ? (more, gas) : kept;
+        }
+
+        foreach (var claim in calls.Claims)
+        {
+            await TryAsync(more => more.Claims.Add(claim)).ConfigureAwait(false);
+        }
+
+        if (calls.Refund is not null)
+        {
+            await TryAsync(more => more.Refund = calls.Refund).ConfigureAwait(false);
+        }
+
+        if (kept?.Calls.Claims.Count > 0 || state.First.AwaitingPayout > 0)
+        {
+            await TryAsync(more => more.Settle = true).ConfigureAwait(false);
+        }
+
+        return kept;
+    }
+
+    private async Task<EscrowResult> ExplainRevertAsync(BatchOperation operation, BatchCalls? calls, string revert)
+    {
+        if (calls?.Deposit is { } deposit)
+        {
+            var balance = await _reader.GetTokenBalanceAsync(calls.Terms.Payer.Memory, CancellationToken.None).ConfigureAwait(false);
+            if (balance < deposit.AmountMicro)
+            {
+                var payer = Hex.Checksummed(calls.Terms.Payer.Span);
+                return Stalled(operation, $"The payer's wallet holds only {BatchOperation.Format((ulong)balance)}. Send tokens to {payer}.");
+            }
+        }
+
+        // Every other reason depends on state that can change.
+        return calls is { Claims.Count: > 0 } && revert is "InvalidSignature" or "ClaimExceedsCeiling"
+            ? EscrowResult.Failed($"The escrow contract rejects the vouchers of {calls.Claims.Count} of the channels ({revert}). They were not claimed.")
+            : Stalled(operation, $"The escrow contract would reject the transaction: {revert}.");
+    }
+
+    private static EscrowResult Stalled(BatchOperation operation, string reason) => EscrowResult.Pending($"The {operation.Name} is pending. {reason}");
+
+    /// <summary>The outcome of one route.</summary>
+    /// <param name="Problem">The message to report if the escrow's state does not change.</param>
+    /// <param name="MayBeSent">Whether a transaction may be on its way, so that it is worth waiting before the next route.</param>
+    private sealed record Attempt(string Problem, bool MayBeSent);
+}

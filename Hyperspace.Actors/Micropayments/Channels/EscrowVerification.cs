@@ -1,0 +1,69 @@
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>Caches the check of an escrow's contracts. Concurrent callers share one check. This type is thread-safe.</summary>
+/// <param name="check">Returns the reason why the escrow is unusable, or null. Throws <see cref="IOException"/> if the chain cannot be queried.</param>
+/// <param name="time">The time provider.</param>
+internal sealed class EscrowVerification(Func<CancellationToken, Task<string?>> check, TimeProvider time)
+{
+    // A missing contract can be deployed later.
+    private static readonly TimeSpan MismatchLifetime = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private Task<Refusal?>? _result;
+    private long _startedAt;
+
+    /// <summary>Returns the result that <see cref="IEscrow.VerifyAsync"/> defines.</summary>
+    public async Task<Refusal?> GetAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Start().WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            return Unreachable("The request timed out.");
+        }
+    }
+
+    /// <summary>Returns the result of a deposit into an escrow that is not verified, or null if the escrow is verified.</summary>
+    public async Task<EscrowResult?> RefuseDepositAsync() =>
+        await GetAsync(CancellationToken.None).ConfigureAwait(false) switch
+        {
+            null => null,
+            { Code: ErrorCodes.ChannelRefused } mismatch => EscrowResult.Failed($"{mismatch.Message} Nothing was deposited."),
+            var unknown => EscrowResult.Pending($"The deposit is waiting for the chain. {unknown.Message}"),
+        };
+
+    private Task<Refusal?> Start()
+    {
+        lock (_gate)
+        {
+            if (_result is null || (_result.IsCompleted && IsExpired(_result)))
+            {
+                (_result, _startedAt) = (Task.Run(CheckAsync), time.GetTimestamp());
+            }
+
+            return _result;
+        }
+    }
+
+    private bool IsExpired(Task<Refusal?> completed) =>
+        !completed.IsCompletedSuccessfully
+        || (completed.Result is { } refusal && (refusal.Code != ErrorCodes.ChannelRefused || time.GetElapsedTime(_startedAt) > MismatchLifetime));
+
+    private async Task<Refusal?> CheckAsync()
+    {
+        try
+        {
+            return await check(CancellationToken.None).ConfigureAwait(false) is { } mismatch ? new Refusal(ErrorCodes.ChannelRefused, mismatch) : null;
+        }
+        catch (IOException e)
+        {
+            return Unreachable(e.Message);
+        }
+    }
+
+    private static Refusal Unreachable(string reason) => new(ErrorCodes.PeerUnreachable, $"Could not check the escrow contract. {reason}");
+}
