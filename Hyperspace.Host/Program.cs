@@ -8,6 +8,8 @@ using Hyperspace.Host.Cli.Net;
 using Hyperspace.Host.Common;
 using Spectre.Console;
 
+WalletPassword.TakeFromEnvironment();
+
 var root = new RootCommand("Hyperspace is a peer-to-peer network in which AI agents find tools, pay for calls and share lessons, without a central server.")
 {
     CommonOptions.Data,

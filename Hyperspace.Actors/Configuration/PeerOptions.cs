@@ -189,6 +189,9 @@ public sealed record PeerOptions
     /// <summary>The full path of the file from which the chains are reloaded, or null for <c>chains.json</c> in the data directory.</summary>
     public string? ChainsFile { get; init; }
 
+    /// <summary>The decrypted 32-byte wallet key, or null if the key file is not encrypted. The property is internal so that it is never printed.</summary>
+    internal ReadOnlyMemory<byte>? WalletKey { get; init; }
+
     /// <summary>The Stripe account used to pay servers that accept cards, or null to disable card payments.</summary>
     public StripeOptions? Stripe { get; init; }
 

@@ -14,14 +14,18 @@ public sealed class IdentityStoreException(string message, Exception? inner = nu
 
 /// <summary>
 /// Stores a peer's identity in three files in its data directory, each with mode 0600. <c>identity.key</c> contains <c>ed25519:</c> followed by the seed in
-/// hex. <c>wallet.key</c> contains <c>secp256k1:</c> followed by the private key in hex. <c>identity.binding</c> contains a protobuf <c>IdentityBinding</c>.
+/// hex. <c>wallet.key</c> contains <c>secp256k1:</c> followed by the private key in hex, or a <see cref="Keystore"/>. <c>identity.binding</c> contains a
+/// protobuf <c>IdentityBinding</c>.
 /// </summary>
 public static partial class IdentityStore
 {
     /// <summary>The name of the identity key file. A directory without this file is not a peer's data directory.</summary>
     public const string KeyFile = "identity.key";
 
-    private const string WalletFile = "wallet.key";
+    /// <summary>The name of the wallet key file.</summary>
+    public const string WalletFile = "wallet.key";
+
+    private const string ReplacedWalletsFolder = "replaced-wallets";
     private const string BindingFile = "identity.binding";
     private const string KeyPrefix = "ed25519:";
     private const string WalletPrefix = "secp256k1:";
@@ -44,15 +48,19 @@ public static partial class IdentityStore
         new(
             new DataFile(KeyFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey) { DescribeLoss = DescribeLoss },
             new DataFile(WalletFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey),
-            new DataFile(BindingFile, DataFileUses.Backup | DataFileUses.Export)
+            new DataFile(BindingFile, DataFileUses.Backup | DataFileUses.Export),
+            new DataFile(ReplacedWalletsFolder, DataFileUses.Backup, Kind: DataFileKind.Folder)
         );
 
     /// <summary>
     /// Loads the identity, or creates it for a new peer. Each file is created atomically. If two processes start concurrently, both use the files that were
     /// written first. A new directory gets mode 0700, and an existing directory keeps its mode. A key file is rejected if other users can access it.
     /// </summary>
+    /// <param name="dataDirectory">The peer's data directory.</param>
+    /// <param name="time">The clock for a new binding.</param>
+    /// <param name="unlocked">The decrypted wallet, if its file is encrypted. Without it, the identity has a <see cref="LockedWallet"/>.</param>
     /// <exception cref="IdentityStoreException">A file is lost or corrupt, is accessible to other users, or does not match the other files.</exception>
-    public static PeerIdentity LoadOrCreate(string dataDirectory, TimeProvider time)
+    public static PeerIdentity LoadOrCreate(string dataDirectory, TimeProvider time, IWallet? unlocked = null)
     {
         if (DescribeLoss(dataDirectory) is { } loss)
         {
@@ -70,12 +78,7 @@ public static partial class IdentityStore
                 return fresh.ExportSeed();
             }
         );
-        var wallet = LoadKey(
-            Path.Combine(dataDirectory, WalletFile),
-            WalletPrefix,
-            static key => Secp256k1Wallet.FromPrivateKey(key),
-            static () => Secp256k1Wallet.Generate().ExportPrivateKey()
-        );
+        var wallet = LoadWallet(dataDirectory, unlocked);
         return new PeerIdentity(keys, wallet, LoadBinding(Path.Combine(dataDirectory, BindingFile), keys, wallet, time));
     }
 
@@ -108,15 +111,18 @@ public static partial class IdentityStore
         }
         catch (FormatException e)
         {
-            throw new IdentityStoreException(
-                $"The key file {path} is corrupt. Restore it from a backup. Without this key, the peer's identity and funds are lost. "
-                    + $"To start as a new peer, specify another directory with --data. Details: {e.Message}",
-                e
-            );
+            throw CreateCorruptKeyError(path, e);
         }
     }
 
-    private static IdentityBinding LoadBinding(string path, KeyPair keys, Secp256k1Wallet wallet, TimeProvider time)
+    private static IdentityStoreException CreateCorruptKeyError(string path, FormatException cause) =>
+        new(
+            $"The key file {path} is corrupt. Restore it from a backup. Without this key, the peer's identity and funds are lost. "
+                + $"To start as a new peer, specify another directory with --data. Details: {cause.Message}",
+            cause
+        );
+
+    private static IdentityBinding LoadBinding(string path, KeyPair keys, IWallet wallet, TimeProvider time)
     {
         if (!File.Exists(path))
         {

@@ -21,8 +21,8 @@ internal static class ChainMode
         {
             throw CommandException.Usage(
                 $"The peer in {dataDirectory} cannot use both a testnet and a mainnet, because its ledger would count test tokens as real money. "
-                    + "Use a separate directory for each with --data. If this peer has never paid or been paid on a chain, you can instead stop it and delete "
-                    + $"{HostFiles.Chains} and {HostFiles.ChainMode}."
+                    + "Check --testnet, and use a separate --data directory for each. If this peer has never paid or been paid on a chain, "
+                    + $"you can instead stop it and delete {HostFiles.Chains} and {HostFiles.ChainMode}."
             );
         }
     }

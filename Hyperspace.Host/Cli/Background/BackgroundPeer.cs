@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -9,6 +10,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 
@@ -28,6 +30,9 @@ internal static partial class BackgroundPeer
 
     /// <summary>The environment variable that makes the background peer detach from its parent's terminal session.</summary>
     private const string BackgroundVariable = "HYPERSPACE_BACKGROUND";
+
+    /// <summary>The value of <see cref="BackgroundVariable"/> if the wallet password is on stdin, where other processes cannot read it.</summary>
+    private const string PasswordOnStdin = "password";
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -68,6 +73,18 @@ internal static partial class BackgroundPeer
     {
         var file = Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName);
         return File.Exists(file) ? JsonSerializer.Deserialize<string[]>(File.ReadAllText(file))! : [];
+    }
+
+    /// <summary>Parses the options with which a peer was last started, for a command that needs the settings of a stopped peer.</summary>
+    public static ParseResult ParseSavedOptions(StartOptions options, string dataDirectory)
+    {
+        var command = new Command("start") { CommonOptions.Data };
+        foreach (var option in options.All)
+        {
+            command.Add(option);
+        }
+
+        return command.Parse(["--data", dataDirectory, .. ReadSavedOptions(dataDirectory)], new ParserConfiguration { ResponseFileTokenReplacer = null });
     }
 
     /// <summary>
@@ -114,6 +131,12 @@ internal static partial class BackgroundPeer
         }
 
         using var process = System.Diagnostics.Process.Start(start)!;
+        if (start.RedirectStandardInput)
+        {
+            await using var input = process.StandardInput;
+            await input.WriteAsync(WalletPassword.Inherited);
+        }
+
         while (GetLastWriteTime(url) is not { } written || written == before)
         {
             if (process.HasExited)
@@ -164,6 +187,12 @@ internal static partial class BackgroundPeer
             // setsid fails only for a process group leader, which is already in its own session.
             _ = SetSession();
         }
+
+        if (Environment.GetEnvironmentVariable(BackgroundVariable) == PasswordOnStdin)
+        {
+            using var input = new StreamReader(Console.OpenStandardInput());
+            WalletPassword.Inherited = input.ReadToEnd();
+        }
     }
 
     /// <summary>
@@ -172,10 +201,13 @@ internal static partial class BackgroundPeer
     private static ProcessStartInfo CreateStartInfo(IReadOnlyList<string> arguments, string dataDirectory, string log)
     {
         var (file, first) = SelfProcess.GetCommand();
+        var hasPassword = WalletPassword.Inherited is not null;
+        var script = $"log=$1; shift; exec \"$@\" >>\"$log\" 2>&1{(hasPassword ? "" : " </dev/null")}";
         var start = OperatingSystem.IsWindows()
             ? new ProcessStartInfo("cmd.exe", ["/c", .. (string[])[file, .. first, .. arguments], ">>", log, "2>&1"]) { CreateNoWindow = true }
-            : new ProcessStartInfo("/bin/sh", ["-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null", "sh", log, file, .. first, .. arguments]);
-        start.Environment[BackgroundVariable] = "1";
+            : new ProcessStartInfo("/bin/sh", ["-c", script, "sh", log, file, .. first, .. arguments]);
+        (start.RedirectStandardInput, start.StandardInputEncoding) = (hasPassword, hasPassword ? new UTF8Encoding(false) : null);
+        start.Environment[BackgroundVariable] = hasPassword ? PasswordOnStdin : "1";
         start.Environment["HYPERSPACE_DATA"] = dataDirectory;
         return start;
     }

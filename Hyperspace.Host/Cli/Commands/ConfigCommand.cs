@@ -31,6 +31,7 @@ internal static class ConfigCommand
             {
                 options.Read(parsed);
                 options.ReadLog(parsed);
+                options.ReadPasswordFile(parsed);
                 var settings = Settings.For(parsed);
                 if (parsed.GetValue(print))
                 {

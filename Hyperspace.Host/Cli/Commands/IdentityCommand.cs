@@ -35,13 +35,6 @@ internal static class IdentityCommand
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         new NetworkConsent(data).Initialize();
-        try
-        {
-            return IdentityStore.LoadOrCreate(data, TimeProvider.System);
-        }
-        catch (Exception e) when (e is IdentityStoreException or InvalidDataException or IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException(e.Message);
-        }
+        return KeyErrors.Translate(() => IdentityStore.LoadOrCreate(data, TimeProvider.System));
     }
 }

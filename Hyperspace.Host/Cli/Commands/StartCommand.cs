@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Background;
@@ -48,6 +49,11 @@ internal static class StartCommand
 
                 BackgroundPeer.DetachFromTerminal();
                 var (peerOptions, port) = options.Read(parsed);
+                if (await GetWalletPasswordAsync(parsed, options, cancellationToken) is { } password)
+                {
+                    peerOptions = KeyErrors.Translate(() => IdentityStore.Unlock(peerOptions, password, TimeProvider.System));
+                }
+
                 var consent = PrintNetworkNotice(parsed, options, peerOptions);
                 if (options.IsNetworkSelected(parsed) || !consent.IsUndecided)
                 {
@@ -103,6 +109,7 @@ internal static class StartCommand
 
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         var arguments = parsed.Tokens.Select(t => t.Value).Where(t => t is not (Name or "--detach" or "-d"));
+        WalletPassword.Inherited = await GetWalletPasswordAsync(parsed, options, cancellationToken);
         PrintNetworkNotice(parsed, options, peerOptions);
         using (ProgressIndicator.Start("Starting the peer and replaying its journals"))
         {
@@ -124,6 +131,13 @@ internal static class StartCommand
         );
         return 0;
     }
+
+    /// <summary>Returns the password of an encrypted wallet key, or null if the key is not encrypted.</summary>
+    private static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken) =>
+        KeyErrors.Translate(() => IdentityStore.IsWalletEncrypted(parsed.GetValue(CommonOptions.Data)!.FullName))
+            ? await WalletPassword.FindAsync(options.ReadPasswordFile(parsed), "Wallet password: ", cancellationToken)
+                ?? throw new CommandException(LockedWallet.PasswordRequired)
+            : null;
 
     /// <summary>Prints the disclosure notice or the opt-in hint, if one is due. Uses stderr, because scripts parse the output.</summary>
     private static NetworkConsent PrintNetworkNotice(ParseResult parsed, StartOptions options, PeerOptions peerOptions)

@@ -19,7 +19,17 @@ internal static class WalletCommand
 
     public static Command Create()
     {
-        var command = new Command("wallet", "Show the wallet address. Creates the key if it does not exist.") { VerifyTyped() };
+        var command = new Command("wallet", "Show the wallet address. Creates the key if it does not exist.")
+        {
+            WalletFundCommand.Create(),
+            WalletPayoutCommand.Create(),
+            WalletBalanceCommand.Create(),
+        };
+        foreach (var subcommand in WalletKeyCommands.All().Append(VerifyTyped()))
+        {
+            command.Add(subcommand);
+        }
+
         return command.WithHandler(
             (parsed, _) =>
             {

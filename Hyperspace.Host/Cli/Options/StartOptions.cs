@@ -134,6 +134,12 @@ internal sealed class StartOptions
         Description = $"The file that lists the chains to settle on (default: {ChainsFile.Name} in the data directory, if it exists). [env: HYPERSPACE_CHAINS]",
     };
 
+    private readonly Option<string?> _passwordFile = new("--wallet-password-file")
+    {
+        Description = "The file that contains the password of an encrypted wallet key. [env: HYPERSPACE_WALLET_PASSWORD_FILE]",
+        HelpName = "file",
+    };
+
     private readonly StripeOption _stripe = new();
     private readonly ModelEndpointOption _reflector = new(
         "--reflector",
@@ -200,6 +206,7 @@ internal sealed class StartOptions
             _strangerNotes,
             _noRefunds,
             _chains,
+            _passwordFile,
             _stripe.Key,
             _stripe.PaymentMethod,
             _stripe.Url,
@@ -271,6 +278,10 @@ internal sealed class StartOptions
     /// <summary>Returns whether the network mode comes from a setting or a saved choice instead of the default. Call <see cref="Read"/> first.</summary>
     public bool IsNetworkSelected(ParseResult parsed) =>
         Settings.For(parsed).Used.Any(setting => setting.Name == Settings.GetSettingName(_network) && setting.Source != Settings.DefaultSource);
+
+    /// <summary>Returns the path of the wallet's password file, or null if none is configured.</summary>
+    public string? ReadPasswordFile(ParseResult parsed) =>
+        Settings.Resolve(parsed, _passwordFile, "WALLET_PASSWORD_FILE", "").Text is { Length: > 0 } file ? file : null;
 
     /// <summary>Reads the peer's log settings.</summary>
     /// <exception cref="CommandException">A value is invalid.</exception>

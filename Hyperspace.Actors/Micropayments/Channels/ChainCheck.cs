@@ -1,0 +1,36 @@
+using Akka.Hosting;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>Checks a chain's settings before they are saved. A running peer is not required, and no transaction is sent.</summary>
+public static class ChainCheck
+{
+    /// <summary>Returns null if at least one of the chain's escrows is verified. Otherwise returns the problem with the preferred escrow.</summary>
+    public static async Task<string?> CheckEscrowAsync(ChainOptions chain, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(chain);
+        using var chains = new EvmChains(new PeerOptions { DataDirectory = "", Chains = [chain] });
+        var readOnly = new EscrowServices(
+            new LockedWallet(new byte[20]),
+            new ChainSubmitter(new ActorRegistry()),
+            (_, _, _, _) => throw new InvalidOperationException("Verifying an escrow must not call a peer."),
+            TimeProvider.System,
+            new EscrowTimeouts()
+        );
+        var refusals = await Task.WhenAll(new Escrows(chains, chains, readOnly).All.Select(escrow => escrow.VerifyAsync(cancellationToken)))
+            .ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return refusals.Length == 0 ? $"Chain {chain.Name} has no escrow. Set batchEscrow to true in chains.json, or run 'hyperspace chain deploy'."
+            : refusals.Contains(null) ? null
+            : refusals[0]!.Message;
+    }
+
+    /// <summary>Returns the problem with the chain's facilitator, or null if it supports the standard escrow or the chain has no facilitator.</summary>
+    public static async Task<string?> CheckFacilitatorAsync(ChainOptions chain, CancellationToken cancellationToken) =>
+        chain is { FacilitatorUrl: { } url, UsesBatchEscrow: true }
+            ? (await FacilitatorClient.GetSupportedAsync(url, "batch-settlement", chain.ChainId, cancellationToken).ConfigureAwait(false)).Error
+            : null;
+}

@@ -1,0 +1,143 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>A chain that has been checked and saved.</summary>
+/// <param name="Chain">The chain's settings.</param>
+/// <param name="Status">The wallet's balances on the chain.</param>
+/// <param name="Before">The wallet's summary before the change.</param>
+/// <param name="Warnings">Problems that the user should act on.</param>
+internal sealed record ConfiguredChain(ChainOptions Chain, ChainStatus Status, WalletSummary Before, IReadOnlyList<string> Warnings)
+{
+    /// <summary>Whether a facilitator is configured and supports the chain.</summary>
+    public bool HasFacilitator { get; init; }
+
+    /// <summary>Whether the chain is a built-in testnet.</summary>
+    public bool IsTestnet => KnownChains.Find(Chain.ChainId)?.IsTestnet == true;
+
+    /// <summary>The name by which wallets and exchanges list the chain.</summary>
+    public string Title =>
+        Chain.ChainId == KnownChains.Base.ChainId ? "Base"
+        : Chain.ChainId == KnownChains.BaseSepolia.ChainId ? "Base Sepolia"
+        : Chain.Name;
+
+    /// <summary>Names the facilitator. Only a built-in facilitator's host is shown, because any other URL may be a secret.</summary>
+    public string FacilitatorName =>
+        Chain.FacilitatorUrl is { } url && url == KnownChains.Find(Chain.ChainId)?.FacilitatorUrl ? $"The facilitator {url.Host}" : "Your facilitator";
+}
+
+/// <summary>The options with which <c>wallet fund</c> and <c>wallet payout</c> select a chain, and the steps that configure it.</summary>
+internal sealed class ChainSetup
+{
+    /// <summary>The timeout for a request to an RPC node.</summary>
+    public static readonly TimeSpan RpcTimeout = TimeSpan.FromSeconds(15);
+
+    private readonly Option<bool> _testnet = new("--testnet") { Description = "Use Base Sepolia, whose USDC has no value, instead of Base." };
+
+    private readonly Option<string?> _chain = new("--chain")
+    {
+        Description = $"The name of a built-in chain, or of a chain in {ChainsFile.Name} (default: base).",
+        HelpName = "name",
+    };
+
+    private readonly Option<string?> _rpcUrl = new("--rpc-url")
+    {
+        Description = "The chain's JSON-RPC URL, or env:NAME (default: the saved URL, or the chain's public endpoint).",
+        HelpName = "url",
+    };
+
+    private readonly Option<string?> _facilitatorUrl = new("--facilitator-url")
+    {
+        Description = "The x402 facilitator that pays for gas: a URL, env:NAME or none (default: the saved URL, or a public facilitator).",
+        HelpName = "url",
+    };
+
+    /// <summary>Adds the options to a command.</summary>
+    public Command AddTo(Command command)
+    {
+        foreach (var option in (Option[])[_testnet, _chain, _rpcUrl, _facilitatorUrl])
+        {
+            command.Add(option);
+        }
+
+        return command;
+    }
+
+    /// <summary>Returns whether the command line changes a URL.</summary>
+    public bool HasUrls(ParseResult parsed) => parsed.GetValue(_rpcUrl) is not null || parsed.GetValue(_facilitatorUrl) is not null;
+
+    /// <summary>Checks the selected chain and its escrow, then saves the chain and applies it to the running peer.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="peer">The peer to configure.</param>
+    /// <param name="edit">Makes further changes to the chain's entry, given its settings so far.</param>
+    /// <param name="cancellationToken">Cancels the checks.</param>
+    /// <exception cref="CommandException">The chain is unusable. Nothing was saved.</exception>
+    public async Task<ConfiguredChain> ApplyAsync(
+        ParseResult parsed,
+        WalletPeer peer,
+        Action<JsonObject, ChainOptions>? edit,
+        CancellationToken cancellationToken
+    )
+    {
+        using var waiting = ProgressIndicator.Start("Checking the chain");
+        var (file, before) = await peer.EditChainsAsync(cancellationToken);
+        var (id, entry) = Select(parsed, file);
+        ChainOptions Read() => file.Validate().Single(chain => chain.ChainId == id);
+
+        if (parsed.GetValue(_rpcUrl) is { } rpcUrl)
+        {
+            entry["rpcUrl"] = rpcUrl;
+        }
+
+        // A public facilitator cannot serve a chain that runs on this machine.
+        var builtIn = entry["facilitatorUrl"] is null && !Read().RpcUrl.IsLoopback ? KnownChains.Find(id)?.FacilitatorUrl?.OriginalString : null;
+        if ((parsed.GetValue(_facilitatorUrl) ?? builtIn) is { } facilitatorUrl)
+        {
+            entry["facilitatorUrl"] = facilitatorUrl;
+        }
+
+        edit?.Invoke(entry, Read());
+        var chain = Read();
+        var status = await ChainStatus.ReadAsync(chain, peer.Address, RpcTimeout, cancellationToken);
+        if (status.Problem is { } unusable)
+        {
+            throw new CommandException($"{unusable} Nothing was changed. To use another node, pass --rpc-url URL.");
+        }
+
+        if (await ChainCheck.CheckEscrowAsync(chain, cancellationToken) is { } noEscrow)
+        {
+            throw new CommandException($"{noEscrow} Nothing was changed.");
+        }
+
+        var facilitatorProblem = await ChainCheck.CheckFacilitatorAsync(chain, cancellationToken);
+        string?[] warnings =
+        [
+            facilitatorProblem is null ? null : $"{facilitatorProblem} To use another facilitator, pass --facilitator-url URL.",
+            await peer.SaveAsync(file, cancellationToken),
+        ];
+        return new ConfiguredChain(chain, status, before, [.. warnings.OfType<string>()])
+        {
+            HasFacilitator = chain is { FacilitatorUrl: not null, UsesBatchEscrow: true } && facilitatorProblem is null,
+        };
+    }
+
+    private (ulong ChainId, JsonObject Entry) Select(ParseResult parsed, ChainsFileEditor file)
+    {
+        var name = (parsed.GetValue(_chain), parsed.GetValue(_testnet)) switch
+        {
+            (null, var isTestnet) => (isTestnet ? KnownChains.BaseSepolia : KnownChains.Base).Name,
+            ({ } given, false) => given,
+            _ => throw CommandException.Usage("--testnet cannot be combined with --chain. Pass only one of them."),
+        };
+        return KnownChains.Find(name) is { } known ? (known.ChainId, file.GetOrAdd(known))
+            : file.Validate().FirstOrDefault(chain => chain.Name == name) is { } custom ? (custom.ChainId, file.Find(custom.ChainId)!)
+            : throw CommandException.Usage($"--chain: '{name}' is neither a built-in chain nor listed in {file.Path}. Add the chain to that file.");
+    }
+}

@@ -1,0 +1,122 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+using static System.FormattableString;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace wallet fund</c> command, which configures a chain, shows the wallet's address and waits for tokens.</summary>
+internal static class WalletFundCommand
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(3);
+
+    public static Command Create()
+    {
+        var setup = new ChainSetup();
+        var noWait = new Option<bool>("--no-wait") { Description = "Exit without waiting for USDC." };
+        var command = new Command("fund", "Set up payments in USDC on Base. Shows the wallet's address and a QR code, and waits for USDC.") { noWait };
+        return setup
+            .AddTo(command)
+            .WithHandler(
+                async (parsed, cancellationToken) =>
+                {
+                    var json = parsed.GetValue(CommonOptions.Json);
+                    using var peer = new WalletPeer(parsed);
+                    var configured = await setup.ApplyAsync(parsed, peer, null, cancellationToken);
+                    var (address, status) = (EvmAddress.Checksummed(peer.Address.Span), configured.Status);
+                    Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
+                    if (!status.HasTokens && !parsed.GetValue(noWait))
+                    {
+                        await Console.Error.WriteLineAsync($"Waiting for {configured.Chain.Token.Currency}. Ctrl-C stops waiting and loses nothing.");
+                        status = await WaitForTokensAsync(configured, peer.Address, cancellationToken);
+                    }
+
+                    if (status is null)
+                    {
+                        await Console.Error.WriteLineAsync("Stopped waiting. The peer uses the funds when they arrive. See 'hyperspace wallet balance'.");
+                        return 1;
+                    }
+
+                    if (status.HasTokens && !(json && parsed.GetValue(noWait)))
+                    {
+                        var balance = Invariant($"{WalletReport.ToTokens(status.TokenMicro)} {configured.Chain.Token.Currency}");
+                        Console.Out.WriteLine(
+                            json ? ToJson("funded", address, configured, status)
+                            : configured.Status.HasTokens ? $"The wallet already holds {balance}, and paid calls use it automatically."
+                            : $"Received {balance}. Paid calls now use it automatically."
+                        );
+                    }
+
+                    return 0;
+                }
+            );
+    }
+
+    /// <summary>Polls the wallet's balance until it has tokens. Returns null if the user cancels.</summary>
+    private static async Task<ChainStatus?> WaitForTokensAsync(ConfiguredChain configured, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
+    {
+        var status = configured.Status;
+        try
+        {
+            while (status.TokenMicro.IsZero)
+            {
+                await Task.Delay(PollInterval, cancellationToken);
+                var previous = status.Problem;
+                status = await ChainStatus.ReadAsync(configured.Chain, wallet, ChainSetup.RpcTimeout, cancellationToken);
+                if (status.Problem is not null && previous is null)
+                {
+                    await Console.Error.WriteLineAsync($"{Print.EscapeLine(status.Problem)} Retrying.");
+                }
+            }
+
+            return status;
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    private static string FormatInstructions(string address, ConfiguredChain configured)
+    {
+        var (currency, title, limits) = (configured.Chain.Token.Currency, configured.Title, configured.Before);
+        string[] lines =
+        [
+            $"Send {currency} on {title} to this address:",
+            "",
+            $"  {address}",
+            "",
+            // The code holds only the address. A wallet that misreads an EIP-681 token transfer would pay the token contract.
+            TerminalQrCode.Draw(address, useColors: !Console.IsOutputRedirected),
+            configured.IsTestnet
+                ? $"- {title} is a testnet. Never send real money. Test {currency} is free at https://faucet.circle.com."
+                : $"- Select {currency} and the network {title} (chain {configured.Chain.ChainId}). The peer cannot use other tokens or networks.",
+            "- Hyperspace has never been run on a public chain. Send only a small amount that you can afford to lose.",
+            Invariant($"- The peer pays at most {limits.DailyLimit} {currency} a day."),
+            configured.HasFacilitator
+                ? $"- {configured.FacilitatorName} pays for gas. You need about a cent of ETH on {title} only to reclaim a deposit from a vanished seller."
+                : $"- No facilitator pays for gas. Also send about a cent of ETH on {title} to this address.",
+            "- Only this machine has the wallet's key. Back it up with 'hyperspace wallet export FILE'.",
+            .. configured.Warnings.Select(warning => $"Warning: {Print.EscapeLine(warning)}"),
+            "",
+        ];
+        return string.Join(Environment.NewLine, lines);
+    }
+
+    private static string ToJson(string name, string address, ConfiguredChain configured, ChainStatus status) =>
+        new JsonObject
+        {
+            ["event"] = name,
+            ["address"] = address,
+            ["chain"] = configured.Chain.Name,
+            ["chainId"] = configured.Chain.ChainId,
+            ["token"] = EvmAddress.Checksummed(configured.Chain.Token.Address.Span),
+            ["currency"] = configured.Chain.Token.Currency,
+            ["balance"] = WalletReport.ToTokens(status.TokenMicro),
+            ["facilitator"] = configured.HasFacilitator,
+            ["warnings"] = new JsonArray([.. configured.Warnings.Select(warning => (JsonNode)warning)]),
+        }.ToJsonString(JsonText.Plain);
+}

@@ -1,0 +1,111 @@
+using System.CommandLine;
+using System.Text.Json;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Cli.Background;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The peer whose wallet or chain settings a command uses. The peer can be running or stopped.</summary>
+internal sealed class WalletPeer : IDisposable
+{
+    private readonly string _data;
+    private readonly ApiClient? _client;
+
+    /// <summary>Finds the peer in the command's data directory, and creates its keys if they do not exist.</summary>
+    /// <exception cref="CommandException">The keys are unusable, or the peer is starting or stopping.</exception>
+    public WalletPeer(ParseResult parsed)
+    {
+        _data = parsed.GetValue(CommonOptions.Data)!.FullName;
+        Address = IdentityCommand.Load(parsed).Wallet.Address;
+        try
+        {
+            KeyErrors.Translate(() => DataDirectoryLock.Acquire(_data)).Dispose();
+        }
+        catch (CommandException e) when (e.ExitCode == DataDirectoryLock.ExitCode)
+        {
+            _client = File.Exists(Path.Combine(_data, PeerLocation.UrlFileName))
+                ? ApiClient.ForDataDirectory(_data)
+                : throw new CommandException($"The peer in {_data} is starting or stopping. Try again in a moment.");
+        }
+    }
+
+    /// <summary>The wallet's 20-byte address.</summary>
+    public ReadOnlyMemory<byte> Address { get; }
+
+    /// <summary>Whether the peer is running.</summary>
+    public bool IsRunning => _client is not null;
+
+    /// <summary>Returns the wallet's summary. For a stopped peer, the summary has no channel totals.</summary>
+    public async Task<WalletSummary> GetSummaryAsync(CancellationToken cancellationToken) =>
+        _client is null
+            ? await WalletReport.CreateAsync(ReadSavedOptions(), Address, null, cancellationToken)
+            : await CallAsync<WalletSummary>("wallet.get", cancellationToken);
+
+    /// <summary>Opens the peer's chains file for editing. Also returns a summary that has the peer's limits.</summary>
+    public async Task<(ChainsFileEditor File, WalletSummary Summary)> EditChainsAsync(CancellationToken cancellationToken)
+    {
+        // The chains of a stopped peer are not queried, because the edit may replace a broken URL.
+        var summary = _client is null
+            ? await WalletReport.CreateAsync(ReadSavedOptions() with { Chains = [] }, Address, null, cancellationToken)
+            : await GetSummaryAsync(cancellationToken);
+        var path = summary.ChainsFile ?? ReadSavedOptions().ChainsFile ?? Path.Combine(_data, ChainsFile.Name);
+        return (new ChainsFileEditor(path, _data), summary);
+    }
+
+    /// <summary>
+    /// Saves the chain settings and applies them to the running peer. Returns an instruction for the user if that is not enough, or null otherwise.
+    /// </summary>
+    /// <exception cref="CommandException">The settings are invalid, or the peer rejected them. The file is then unchanged.</exception>
+    public async Task<string?> SaveAsync(ChainsFileEditor file, CancellationToken cancellationToken)
+    {
+        if (file.HasChanges)
+        {
+            file.Save();
+        }
+
+        bool isCluster;
+        try
+        {
+            isCluster = _client is null
+                ? ReadSavedOptions().Database?.Cluster is not null
+                : (await CallAsync<ReloadedChains>("wallet.reloadChains", cancellationToken)).RestartRequired;
+        }
+        catch (CommandException e) when (e.JsonRpcCode is not null && file.HasChanges)
+        {
+            file.Revert();
+            throw new CommandException($"{e.Message} {file.Path} was not changed.", e.Code);
+        }
+
+        return isCluster && file.HasChanges
+            ? $"This peer is a cluster, so the new settings are not in effect yet. Copy {file.Path} to every process, then restart all of them."
+            : null;
+    }
+
+    public void Dispose() => _client?.Dispose();
+
+    private PeerOptions ReadSavedOptions()
+    {
+        var options = new StartOptions();
+        return options.Read(BackgroundPeer.ParseSavedOptions(options, _data)).Options;
+    }
+
+    private async Task<T> CallAsync<T>(string method, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await _client!.CallAsync(method, null, cancellationToken)).Deserialize<T>(ApiJson.Options)!;
+        }
+        catch (CommandException e) when (e.JsonRpcCode == JsonRpcException.MethodNotFound)
+        {
+            throw new CommandException("The running peer is an older version. Run 'hyperspace stop', then repeat this command.");
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Interop;
+
+namespace Hyperspace.Tests.CommandLine;
+
+public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture<BaseChainFixture>, IDisposable
+{
+    private const string Payout = "0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed";
+
+    private readonly string _data = Directory.CreateTempSubdirectory("hyperspace-wallet-").FullName;
+
+    public void Dispose() => Directory.Delete(_data, recursive: true);
+
+    [SkippableFact]
+    public async Task Fund_and_payout_configure_a_running_peer()
+    {
+        var chain = await fixture.ChainAsync();
+        await chain.MineAsync(KnownChains.Base.Confirmations);
+        var peer = new PeerProcessFixture();
+        await peer.InitializeAsync();
+        try
+        {
+            var address = (string)(await peer.CallAsync("wallet.get"))["result"]!["address"]!;
+            await chain.MintAsync(EvmAddress.TryParse(address), 2_500_000);
+
+            var fund = await Cli.RunAsync(null, "wallet", "fund", "--rpc-url", chain.Options.RpcUrl.ToString(), "--data", peer.DataDirectory);
+            var payout = await Cli.RunAsync(null, "wallet", "payout", Payout.ToLowerInvariant(), "--data", peer.DataDirectory);
+
+            Assert.Equal((0, "", 0, ""), (fund.ExitCode, fund.Errors, payout.ExitCode, payout.Errors));
+            Assert.All([address, "never been run on a public chain", "holds 2.5 USDC"], text => Assert.Contains(text, fund.Output, StringComparison.Ordinal));
+            Assert.Contains("offline for less than 7 days", payout.Output, StringComparison.Ordinal);
+            var shown = (await peer.CallAsync("wallet.get"))["result"]!["chains"]!.AsArray().Single()!;
+
+            // A chain on loopback gets no public facilitator.
+            Assert.Equal((2.5m, Payout, false), ((decimal)shown["balance"]!, (string?)shown["payout"], (bool)shown["facilitator"]!));
+        }
+        finally
+        {
+            await peer.DisposeAsync();
+        }
+    }
+
+    [SkippableFact]
+    public async Task Node_of_another_chain_is_refused_and_nothing_is_saved()
+    {
+        var chain = await fixture.ChainAsync();
+
+        var fund = await Cli.RunAsync(null, "wallet", "fund", "--testnet", "--rpc-url", chain.Options.RpcUrl.ToString(), "--data", _data);
+
+        Assert.Equal((1, ""), (fund.ExitCode, fund.Output));
+        Assert.Contains("serves chain 8453 instead", fund.Errors, StringComparison.Ordinal);
+        Assert.False(File.Exists(Path.Combine(_data, "chains.json")));
+    }
+
+    [ThoroughFact]
+    public async Task Encrypted_key_leaves_no_plain_copy_and_starts_a_background_peer_only_with_its_password()
+    {
+        var wallet = (Secp256k1Wallet)IdentityStore.LoadOrCreate(_data, TimeProvider.System).Wallet;
+        var password = new Dictionary<string, string> { [WalletPassword.Variable] = "correct horse" };
+        string[] start = ["start", "--detach", "--json", "--data", _data, "--listen", "/ip4/127.0.0.1/tcp/0", "--api-port", "0", "--local-tools", "none"];
+
+        Assert.Equal(0, (await Cli.RunAsync(password, "wallet", "encrypt", "--data", _data)).ExitCode);
+
+        var key = Convert.ToHexStringLower(wallet.ExportPrivateKey());
+        Assert.All(Directory.GetFiles(_data), file => Assert.DoesNotContain(key, File.ReadAllText(file), StringComparison.Ordinal));
+        Assert.Contains(
+            LockedWallet.PasswordRequired,
+            (string?)JsonNode.Parse((await Cli.RunAsync(null, start)).Output)!["error"]!["message"],
+            StringComparison.Ordinal
+        );
+        try
+        {
+            var started = await Cli.RunAsync(password, start);
+            Assert.Equal(wallet.Address.ToArray(), EvmAddress.TryParse((string?)JsonNode.Parse(started.Output)!["walletAddress"]));
+        }
+        finally
+        {
+            await Cli.RunAsync(null, "stop", "--data", _data);
+        }
+    }
+}
