@@ -13,6 +13,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
@@ -35,6 +36,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Runners.Review;
 using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Sales.Batch;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -258,10 +260,23 @@ public static class ToolsExtensions
                 peer.Time
             );
             var funds = new PayerBalanceCache(resolver.GetService<IChains>(), peer.Time);
+            var batch = new HttpBatchSeller(
+                calls,
+                Escrows.Get(resolver),
+                peer.Identity.Wallet.Address,
+                pay,
+                funds,
+                registry,
+                outcomes,
+                handler.PaidRuns,
+                responseBudget,
+                log,
+                peer.Time
+            );
             resolver
                 .GetService<ToolSales>()
                 .SetSeller(
-                    new HttpToolSeller(calls, catalog, chargeVerifier, sessions, funds, registry, outcomes, handler.PaidRuns, responseBudget, peer.Time)
+                    new HttpToolSeller(calls, catalog, chargeVerifier, sessions, batch, funds, registry, outcomes, handler.PaidRuns, responseBudget, peer.Time)
                 );
         }
 

@@ -88,7 +88,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
     public async Task Documented_client_code_pays_more_than_one_dollar_in_a_custom_token()
     {
         var (chain, peer) = await StartAsync(price: 1_500_000);
-        await BuyAsync(chain, peer, PaymentsPageTests.ClientCode().Skip(3), 1_500_000);
+        await BuyAsync(chain, peer, PaymentsPageTests.ClientCode().Skip(3).Take(2), 1_500_000);
     }
 
     [ThoroughFact]

@@ -20,7 +20,8 @@ internal static class BatchFacilitator
     public static Task<FacilitatorReply> SendAsync(ChainOptions chain, BatchCalls calls, Voucher? voucher) =>
         FacilitatorClient.SettleAsync(chain.FacilitatorUrl!, ToPayload(calls, voucher), ToRequirements(chain, calls), CancellationToken.None);
 
-    private static JsonObject ToPayload(BatchCalls calls, Voucher? voucher)
+    /// <summary>Converts the first transaction of the calls to an x402 payload.</summary>
+    public static JsonObject ToPayload(BatchCalls calls, Voucher? voucher)
     {
         var payload = calls switch
         {

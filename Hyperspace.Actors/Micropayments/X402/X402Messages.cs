@@ -119,6 +119,9 @@ internal sealed record X402Requirements(
 /// <param name="Accepts">The accepted payment options. The client chooses one.</param>
 internal sealed record X402PaymentRequired(string Url, string Description, string Error, IReadOnlyList<X402Requirements> Accepts)
 {
+    /// <summary>The payment options of other schemes. They follow the <c>exact</c> options, and x402 version 1 omits them.</summary>
+    public IReadOnlyList<JsonObject> OtherAccepts { get; init; } = [];
+
     /// <summary>Formats the requirements as a header value.</summary>
     public string ToHeader() =>
         X402Headers.Write(
@@ -127,7 +130,7 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
                 ["x402Version"] = X402Headers.Version,
                 ["error"] = Error,
                 ["resource"] = Resource(Url, Description),
-                ["accepts"] = new JsonArray([.. Accepts.Select(a => a.ToJson())]),
+                ["accepts"] = new JsonArray([.. Accepts.Select(a => a.ToJson()), .. OtherAccepts.Select(a => a.DeepClone())]),
             }
         );
 

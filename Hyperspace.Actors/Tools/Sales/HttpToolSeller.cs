@@ -10,6 +10,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Actors.Tools.Sales.Batch;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
@@ -25,6 +26,7 @@ internal sealed partial class HttpToolSeller(
     ToolCatalog catalog,
     ChargeVerifier verifier,
     HttpStreamSeller sessions,
+    HttpBatchSeller batch,
     PayerBalanceCache funds,
     IReadOnlyActorRegistry registry,
     ToolResultCache results,
@@ -78,7 +80,9 @@ internal sealed partial class HttpToolSeller(
         var (tool, unservable) = calls.Find(request.Tool, request.Parameters, streams: false);
         if (tool is null)
         {
-            return SaleResponses.Refused(unservable!);
+            return requestedTool is { Definition: { Streams: false, Price.IsZero: false } } && unservable!.Code == ErrorCodes.InvalidParams
+                ? await batch.ServeWithoutCallAsync(requestedTool, request, unservable, cancellationToken).ConfigureAwait(false)
+                : SaleResponses.Refused(unservable!);
         }
 
         var definition = tool.Definition;
@@ -102,11 +106,24 @@ internal sealed partial class HttpToolSeller(
             );
         }
 
+        if (HttpBatchSeller.FindPayment(request) is { } batchPayment)
+        {
+            return await batch.ServeAsync(tool, request, batchPayment, cancellationToken).ConfigureAwait(false);
+        }
+
         var route = new ChargeRoute(PathPrefix + definition.Name + request.Query, definition.Price, definition.Description, ComputeDigest(request.Body.Span));
         var (charge, problem) = Verify(request, route);
         if (charge is null)
         {
-            return CreateChallengeResponse(problem!);
+            var challenge = verifier.CreateChallenge(route, problem!.Detail);
+            var batchOffers = await batch.GetOffersAsync(definition.Price, cancellationToken).ConfigureAwait(false);
+            return SaleResponses.PaymentRequired(
+                problem,
+                challenge with
+                {
+                    X402 = challenge.X402 with { OtherAccepts = [.. challenge.X402.OtherAccepts, .. batchOffers] },
+                }
+            );
         }
 
         var call = new CallKey(charge.Authorization.PayerKey.Value, charge.Authorization.PaymentId);

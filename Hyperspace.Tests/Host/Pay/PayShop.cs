@@ -5,6 +5,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Sessions;
@@ -15,6 +16,7 @@ using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Sales.Batch;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -145,6 +147,11 @@ internal sealed class PayShop : IAsyncDisposable
         );
         var registry = (IReadOnlyActorRegistry)_engine.Services.GetService(typeof(IReadOnlyActorRegistry))!;
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
+        var (funds, runs, budget) = (
+            new PayerBalanceCache(Chain, TimeProvider.System),
+            new InFlightToolRuns(outcomes, TimeProvider.System, _ => { }),
+            new UnsentResponseLimiter()
+        );
         _sales = new ToolSales();
         _sales.SetSeller(
             new HttpToolSeller(
@@ -157,11 +164,24 @@ internal sealed class PayShop : IAsyncDisposable
                     registry,
                     TimeProvider.System
                 ),
-                new PayerBalanceCache(Chain, TimeProvider.System),
+                new HttpBatchSeller(
+                    calls,
+                    new Escrows(null, null, null!),
+                    PayTo,
+                    options.Pay!,
+                    funds,
+                    registry,
+                    outcomes,
+                    runs,
+                    budget,
+                    NoLogger.Instance,
+                    TimeProvider.System
+                ),
+                funds,
                 registry,
                 outcomes,
-                new InFlightToolRuns(outcomes, TimeProvider.System, _ => { }),
-                new UnsentResponseLimiter(),
+                runs,
+                budget,
                 TimeProvider.System
             )
         );
