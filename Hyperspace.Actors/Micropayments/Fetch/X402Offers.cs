@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
@@ -83,7 +84,11 @@ internal static class X402Offers
     {
         if (GetRequiredString(accepted, "scheme") is var scheme && scheme != "exact")
         {
-            throw new FormatException($"Scheme '{PaymentOffer.Truncate(scheme)}' is not supported.");
+            throw new FormatException(
+                scheme == BatchContract.Scheme
+                    ? $"Scheme '{scheme}' needs a deposit, which this peer makes only for calls to other peers. Pay with an x402 client, such as @x402/fetch."
+                    : $"Scheme '{PaymentOffer.Truncate(scheme)}' is not supported. This peer pays only with 'exact'."
+            );
         }
 
         var network = GetRequiredString(accepted, "network");

@@ -32,6 +32,15 @@ public class OfferSelectorTests
         Assert.Equal("x402", Choose([], X402()).Offer!.Wire);
     }
 
+    [Fact]
+    public void Server_that_offers_only_batch_settlement_is_refused_with_a_remedy()
+    {
+        var required = """{"x402Version":2,"accepts":[{"scheme":"batch-settlement","network":"eip155:808080"}]}"""u8;
+        var (offer, _, refusal) = Choose([], Convert.ToBase64String(required));
+        Assert.Null(offer);
+        Assert.EndsWith("Pay with an x402 client, such as @x402/fetch. Nothing was signed.", refusal!.Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("amount", "5001")]
     [InlineData("amount", "0")]
