@@ -37,6 +37,30 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Equal(counts, await SellAsync(bridge, "account.count", null, "ann", "ann", "bob", null));
     }
 
+    [SkippableTheory]
+    [InlineData(401, "Unauthorized: Session not found", true)]
+    [InlineData(400, "Bad Request: No valid session ID provided", true)]
+    [InlineData(400, """{"jsonrpc":"2.0","id":null,"error":{"code":-32000,"message":"No valid session ID"}}""", true)]
+    [InlineData(400, """{"jsonrpc":"2.0","id":"server-error","error":{"code":-32600,"message":"No valid session ID"}}""", true)]
+    [InlineData(400, "Invalid arguments", false)]
+    public async Task Rejected_call_is_resent_in_a_new_session_only_if_the_server_has_lost_the_session(int status, string body, bool forget)
+    {
+        await using var bridge = new McpBridge();
+        await bridge.RegisterAsync(fixture.At("rejecting"));
+        Assert.Equal("1", (await bridge.CallAsync("account.count", new { })).Content);
+        var result = await bridge.CallAsync(
+            "account.count",
+            new
+            {
+                status,
+                body,
+                forget,
+            }
+        );
+        Assert.Equal((forget, forget ? "1" : ""), (result.Ok, result.Content));
+        Assert.Equal("2", (await bridge.CallAsync("account.count", new { })).Content);
+    }
+
     [SkippableFact]
     public async Task Buyer_without_a_free_instance_is_refused_before_it_pays_and_the_owner_is_served()
     {

@@ -174,7 +174,8 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
             }
             catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
             {
-                var wasNotDelivered = WasNotDelivered(e);
+                var wasNotDelivered =
+                    WasNotDelivered(e) || (connection.HasSession && MayBeUnknownSession(e) && await server.HasLostAsync(connection).ConfigureAwait(false));
                 if (wasNotDelivered || !connection.IsAlive)
                 {
                     await server.DropAsync(connection).ConfigureAwait(false);
@@ -284,7 +285,10 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
 
     // After a restart, server transports return these errors for old sessions, before any tool runs.
     private static bool IsSessionExpired(McpProtocolException e) =>
-        (int)e.ErrorCode is -32000 or -32001 && e.Message.Contains("session", StringComparison.OrdinalIgnoreCase);
+        (int)e.ErrorCode is -32000 or -32001 or -32600 && e.Message.Contains("session", StringComparison.OrdinalIgnoreCase);
+
+    // MCP specifies 404 for an unknown session, but many servers return a status that could also concern only this call.
+    private static bool MayBeUnknownSession(Exception e) => e is HttpRequestException { StatusCode: HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized };
 
     // A call is safe to resend only if the server never received it.
     private static bool WasNotDelivered(Exception e) =>

@@ -194,6 +194,13 @@ internal sealed class McpServer(
         await failed.DisposeAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Returns whether a connection has been closed or replaced, after checking that the server still accepts the current one.</summary>
+    public async Task<bool> HasLostAsync(McpConnection connection)
+    {
+        await DropIfBrokenAsync().ConfigureAwait(false);
+        return !ReferenceEquals(_connection, connection);
+    }
+
     /// <summary>Requests the tool list, and closes the connection if the server is unreachable or rejects the request.</summary>
     public async Task DropIfBrokenAsync()
     {

@@ -88,6 +88,17 @@ async function serveHttp(origin) {
   app.use(mcpAuthRouter({ provider, issuerUrl: new URL(origin), resourceServerUrl: new URL(`${origin}/mcp`), ...limits }));
   app.all("/mcp", requireBearerAuth({ verifier: provider, resourceMetadataUrl: `${origin}/.well-known/oauth-protected-resource/mcp` }), serve);
   app.all("/open", serve);
+
+  // Rejects a call with the status and body in its arguments, once. With "forget", it rejects the session from then on, like a restarted server.
+  const [forgotten, rejected] = [new Map(), new Set()];
+  app.all("/rejecting", (request, response) => {
+    const [session, given] = [request.headers["mcp-session-id"], request.body?.params?.arguments];
+    const rejection = forgotten.get(session) ?? (given?.status && !rejected.has(given.body) && given);
+    if (!rejection) return serve(request, response);
+    rejected.add(rejection.body);
+    if (rejection.forget) forgotten.set(session, rejection);
+    response.status(rejection.status).type(rejection.body.startsWith("{") ? "json" : "text").send(rejection.body);
+  });
   app.all("/moved/:status", (request, response) => response.redirect(Number(request.params.status), "/open"));
   app.all("/away", (_, response) => response.redirect(307, `${origin.replace("127.0.0.1", "localhost")}/open`));
 
