@@ -79,6 +79,10 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
 
         Assert.Equal("The total is 1250 EUR.", (await CallAsync(pair, id, new { message = "total" }))["content"]!.GetValue<string>());
 
+        // The agent replies only in status updates.
+        Assert.Equal("The total is 1250 EUR.", (string?)(await CallAsync(pair, id, new { message = "narrate The| to|tal| is 1|2|50 EUR." }))["content"]);
+        Assert.Equal("Step 1\n250 EUR", (string?)(await CallAsync(pair, id, new { message = "narrate Step 1|250 EUR" }))["content"]);
+
         var pdf = new
         {
             name = "a.pdf",

@@ -36,6 +36,13 @@ public sealed class A2aRunnerTests : IDisposable
     )]
     [InlineData("""{"id":"1","status":{"state":"completed","message":{"parts":[{"text":"Booked."}]}},"artifacts":[{"parts":[{"data":1}]}]}""", "Booked.")]
     [InlineData("""{"error":{"code":-32001,"message":"Task not found"}}""", "TOOL_FAILED: The agent rejected the message. Task not found")]
+    [InlineData(
+        """
+            {"id":"1","status":{"state":"completed"},"history":[{"role":"agent","parts":[{"text":"Which city?"}]},{"role":"user","parts":[{"text":"Oslo"}]},
+            {"role":"agent","messageId":"m","parts":[{"text":"Boo"}]},{"role":"agent","messageId":"m","parts":[{"text":"ked."}]}]}
+            """,
+        "Booked."
+    )]
     [InlineData("""{"result":{}}""", "BRIDGE_FAILED: The agent's response contains neither a message nor a task.")]
     [InlineData("<html>", "BRIDGE_FAILED: The agent's response is not valid JSON.")]
     [InlineData("""["\ud800"]""", "BRIDGE_FAILED: The agent's response is not a JSON object.")]

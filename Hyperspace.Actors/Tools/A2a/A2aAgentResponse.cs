@@ -83,6 +83,25 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
         }
     }
 
+    /// <summary>The message of the task's status. Undefined if the status has no message.</summary>
+    public JsonElement StatusMessage => Body.GetPropertyOrDefault("status").GetPropertyOrDefault("message");
+
+    /// <summary>Whether the task has completed or requires input, but has neither artifacts nor a status message.</summary>
+    public bool LacksReply =>
+        State is "completed" or "input-required" && !Body.GetArrayOrEmpty("artifacts").Append(StatusMessage).Any(item => item.GetArrayOrEmpty("parts").Any());
+
+    /// <summary>The messages that the agent sent while it worked on the call. Set only if <see cref="LacksReply"/> is true.</summary>
+    public IReadOnlyList<JsonElement> EarlierMessages { get; init; } = [];
+
+    /// <summary>Returns the agent's messages in the task's history that follow the client's last message.</summary>
+    public IReadOnlyList<JsonElement> GetLastTurn() =>
+        [
+            .. Body.GetArrayOrEmpty("history")
+                .Reverse()
+                .TakeWhile(m => m.GetStringOrNull("role")?.EndsWith("agent", StringComparison.OrdinalIgnoreCase) == true)
+                .Reverse(),
+        ];
+
     /// <summary>Whether the agent has stopped sending updates. Any further update requires a new message from the client.</summary>
     public bool IsFinal =>
         Error is not null || IsMessage || State is "completed" or "failed" or "canceled" or "cancelled" or "rejected" or "input-required" or "auth-required";

@@ -22,8 +22,11 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
     // Allows for a base64-encoded result and its envelope.
     private const int MaxResponseBytes = 2 * ToolLimits.MaxResultBytes;
 
-    // A few recent messages are enough to find the agent's last reply.
-    private const int HistoryLength = 4;
+    // Keeps polls small. Some agents treat 0 as unlimited.
+    private const int PollHistoryLength = 1;
+
+    // More messages than fit in a response. Some agents return no history if the length is omitted.
+    private const int FullHistoryLength = 1_000_000;
 
     // The names of a file's fields in the tool's parameters, in A2A 0.3 and in A2A 1.0.
     private static readonly (string Name, string Legacy, string Current)[] FileFields =
@@ -67,16 +70,16 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         }
     }
 
-    /// <summary>Gets the current state of a task.</summary>
+    /// <summary>Gets the current state of a task, optionally with all of its messages.</summary>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
-    public Task<A2aAgentResponse> GetTaskAsync(string id, CancellationToken cancellationToken) =>
+    public Task<A2aAgentResponse> GetTaskAsync(string id, CancellationToken cancellationToken, bool withHistory = false) =>
         CallAsync(
             CreateRequest(
                 "GetTask",
                 "tasks/get",
                 HttpMethod.Get,
                 $"tasks/{Uri.EscapeDataString(id)}",
-                new JsonObject { ["id"] = id, ["historyLength"] = HistoryLength }
+                new JsonObject { ["id"] = id, ["historyLength"] = withHistory ? FullHistoryLength : PollHistoryLength }
             ),
             cancellationToken
         );

@@ -36,13 +36,8 @@ internal static class A2aResultConverter
             return FromParts(GetParts(response.Body));
         }
 
-        var status = GetParts(response.Body.GetPropertyOrDefault("status").GetPropertyOrDefault("message"));
+        var status = response.LacksReply ? JoinMessages(response.EarlierMessages) : GetParts(response.StatusMessage);
         var artifacts = response.Body.GetArrayOrEmpty("artifacts").SelectMany(a => JoinChunks(GetParts(a))).ToList();
-        if (artifacts.Count + status.Count == 0 && response.State is ("completed" or "input-required"))
-        {
-            status = GetParts(GetLastAgentMessage(response.Body));
-        }
-
         var remarks = status.Where(s => !artifacts.Exists(s.HasSameContent)).ToList();
 
         // Beside the text of an artifact, the text of the final status is only a remark such as "Done".
@@ -88,8 +83,13 @@ internal static class A2aResultConverter
             artifacts.Blocks
         );
 
-    private static JsonElement GetLastAgentMessage(JsonElement task) =>
-        task.GetArrayOrEmpty("history").LastOrDefault(m => m.GetStringOrNull("role") is { } role && role.EndsWith("agent", StringComparison.OrdinalIgnoreCase));
+    // A2A does not mark a message as a chunk. Unlike whole messages, chunks share an id, or some of them start or end with a space.
+    private static List<Part> JoinMessages(IReadOnlyList<JsonElement> messages)
+    {
+        var parts = messages.SelectMany(GetParts).ToList();
+        var sharesId = messages.Select(m => m.GetStringOrNull("messageId")).OfType<string>().CountBy(id => id).Any(id => id.Value > 1);
+        return sharesId || parts.Exists(p => p.Text is [' ', ..] or [.., ' ']) ? [.. JoinChunks(parts)] : parts;
+    }
 
     private static List<Part> GetParts(JsonElement parent) => [.. parent.GetArrayOrEmpty("parts").Select(Part.Parse)];
 

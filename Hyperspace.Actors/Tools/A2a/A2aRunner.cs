@@ -115,7 +115,8 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 var response = await SendAndStreamAsync(client, arguments, task, cancellationToken).ConfigureAwait(false);
                 if (response.Error is not { IsUnsupported: true } || task.Id is not null)
                 {
-                    return await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
+                    response = await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
+                    return response.LacksReply ? await AddEarlierMessagesAsync(client, response, task, cancellationToken).ConfigureAwait(false) : response;
                 }
 
                 refused ??= response;
@@ -139,6 +140,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     )
     {
         var last = A2aAgentResponse.Unreadable("The agent returned an empty response.");
+        var messages = new List<JsonElement>();
         try
         {
             await foreach (var response in client.SendAsync(arguments, cancellationToken).ConfigureAwait(false))
@@ -151,8 +153,14 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
 
                 last = response;
                 task.Apply(response);
+                if (response is { State: "working", StatusMessage.ValueKind: JsonValueKind.Object })
+                {
+                    messages.Add(response.StatusMessage);
+                }
+
                 if (response.IsFinal && !task.IsRepeatingQuestion)
                 {
+                    task.StreamedMessages = messages;
                     break;
                 }
             }
@@ -195,7 +203,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 var latest = await client.GetTaskAsync(task.Id, cancellationToken).ConfigureAwait(false);
                 if (latest.Error is not { IsTransient: true } || ++failedPolls >= MaxFailedPolls)
                 {
-                    (response, failedPolls) = (latest, 0);
+                    (response, failedPolls, task.WasPolled) = (latest, 0, true);
                     task.Apply(latest);
                 }
             }
@@ -208,6 +216,24 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         return response;
 
         bool IsStale() => task.IsRepeatingQuestion && task.CanIdentifyQuestion;
+    }
+
+    /// <summary>Adds the messages of an agent that replies in status updates. Reads the task's history unless the stream delivered the messages.</summary>
+    private static async Task<A2aAgentResponse> AddEarlierMessagesAsync(
+        A2aClient client,
+        A2aAgentResponse response,
+        A2aTaskTracker task,
+        CancellationToken cancellationToken
+    )
+    {
+        if (task.StreamedMessages.Count > 0)
+        {
+            return response with { EarlierMessages = task.StreamedMessages };
+        }
+
+        // Only polls limit the history.
+        var whole = task.WasPolled ? await client.GetTaskAsync(task.Id!, cancellationToken, withHistory: true).ConfigureAwait(false) : response;
+        return whole with { EarlierMessages = whole.GetLastTurn() };
     }
 
     /// <summary>Returns whether a request failed because of a network error or its own timeout, rather than cancellation by the caller.</summary>

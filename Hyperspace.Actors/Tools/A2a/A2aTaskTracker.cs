@@ -22,6 +22,12 @@ internal sealed class A2aTaskTracker
     public bool CanIdentifyQuestion =>
         (_questionStatus.GetStringOrNull("timestamp") ?? _questionStatus.GetPropertyOrDefault("message").GetStringOrNull("messageId")) is { Length: > 0 };
 
+    /// <summary>The status messages that the agent streamed while it worked. Empty if the stream ended early, because messages could be missing.</summary>
+    public IReadOnlyList<JsonElement> StreamedMessages { get; set; } = [];
+
+    /// <summary>Whether the task's latest state came from a poll instead of the response to the message.</summary>
+    public bool WasPolled { get; set; }
+
     /// <summary>Records the state of the task before its question is answered.</summary>
     /// <param name="asking">The task, or an error if the agent did not return the task.</param>
     public void BeginAnswer(A2aAgentResponse asking)

@@ -24,7 +24,11 @@ function* work(text, data, isAnswer, given) {
   else if (verb === 'echo') yield { message: given }
   else if (verb === 'ask') yield said('INPUT_REQUIRED', 'Which city?')
   else if (verb === 'fail') yield said('FAILED', 'The archive is closed.')
-  else {
+  else if (verb === 'narrate') {
+    yield said('SUBMITTED')
+    for (const words of rest.join(' ').split('|')) yield said('WORKING', words)
+    yield said('COMPLETED')
+  } else {
     yield said('WORKING', 'I am reading.')
     if (verb === 'total') {
       for (const chunk of ['The to', 'tal is 1', '2', '50 EUR.']) yield { chunk }
