@@ -165,6 +165,26 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     }
 
     [ThoroughFact]
+    public async Task Program_output_that_is_not_UTF8_fails_and_is_refunded()
+    {
+        const string Script = @"if grep -q latin; then printf 'Gr\374n'; else printf '\357\273\277Gr\303\274n'; fi";
+        using var serve = Cli.Start(null, "task", "serve", "color", "--price", "0.01", "--data", peers.WorkerData, "--", "sh", "-c", Script);
+        try
+        {
+            Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
+            await peers.DiscoverAsync("color");
+            Assert.Equal("Grün", Text((await RunAsync("""{"id":"a","taskType":"color"}"""))["output"]));
+            var failed = await RunAsync("""{"id":"a","taskType":"color","input":"latin","tries":1}""");
+            Assert.Contains("not valid UTF-8", Text(failed["error"]), StringComparison.Ordinal);
+            Assert.Equal(0, Spent(failed));
+        }
+        finally
+        {
+            serve.Kill(entireProcessTree: true);
+        }
+    }
+
+    [ThoroughFact]
     public async Task Program_that_leaves_a_background_process_completes_when_it_exits()
     {
         // The background process holds stdout for as long as the serve command runs.

@@ -25,6 +25,7 @@ internal static class ServeCommand
     private const int MaxOutputBytes = ApiLimits.MaxRequestBytes - 1024;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan OutputGracePeriod = TimeSpan.FromSeconds(2);
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static Command Create()
     {
@@ -226,7 +227,12 @@ internal static class ServeCommand
 
     private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(JsonNode task, string[] program, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(program[0], program[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(program[0], program[1..])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            StandardInputEncoding = StrictUtf8,
+        };
         start.Environment["HYPERSPACE_SESSION"] = task["sessionId"]!.GetValue<string>();
         using var process = new System.Diagnostics.Process { StartInfo = start };
         try
@@ -254,7 +260,16 @@ internal static class ServeCommand
         }
 
         await process.WaitForExitAsync(CancellationToken.None);
-        var result = await output is { } text ? ParseOutput(text.TrimEnd()) : null;
+        JsonNode? result;
+        try
+        {
+            result = await output is { } text ? ParseOutput(text.TrimEnd()) : null;
+        }
+        catch (DecoderFallbackException)
+        {
+            return (null, GetExitError() ?? "The program's output is not valid UTF-8. The program must print UTF-8 text, and encode binary data as base64.");
+        }
+
         if (result is null || Encoding.UTF8.GetByteCount(result.ToJsonString(JsonText.Plain)) > MaxOutputBytes)
         {
             return (
@@ -263,13 +278,16 @@ internal static class ServeCommand
             );
         }
 
-        return process.ExitCode == 0 ? (result, null) : (null, $"The program exited with code {process.ExitCode}.");
+        return GetExitError() is { } error ? (null, error) : (result, null);
+
+        string? GetExitError() => process.ExitCode == 0 ? null : $"The program exited with code {process.ExitCode}.";
     }
 
     /// <summary>
     /// Reads a program's stdout. Kills the program and returns null as soon as the output is too large to deliver. A background process can keep stdout open
     /// indefinitely, so reading stops shortly after the program exits.
     /// </summary>
+    /// <exception cref="DecoderFallbackException">The output is not valid UTF-8.</exception>
     private static async Task<string?> ReadOutputAsync(System.Diagnostics.Process process)
     {
         using var bytes = new MemoryStream();
@@ -298,9 +316,7 @@ internal static class ServeCommand
             }
         }
 
-        bytes.Position = 0;
-        using var text = new StreamReader(bytes, process.StandardOutput.CurrentEncoding);
-        return await text.ReadToEndAsync(CancellationToken.None);
+        return StrictUtf8.GetString(bytes.GetBuffer(), 0, (int)bytes.Length).TrimStart('\uFEFF');
 
         async Task WaitForGracePeriodAsync()
         {
