@@ -193,6 +193,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
         var read = (await _http.GetFromJsonAsync<JsonNode>($"threads/{thread}"))!;
         Assert.Equal(["Hi", "there", "THERE after 1"], read["messages"]!.AsArray().Select(m => m!["content"]!.GetValue<string>()));
         Assert.Equal(("Rome", "idle"), (read["values"]!["city"]!.GetValue<string>(), read["status"]!.GetValue<string>()));
+        Assert.All(["state_updated_at", "config", "interrupts"], name => Assert.NotNull(read[name]));
     }
 
     [ThoroughFact]

@@ -184,6 +184,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             ["updated_at"] = updated.UtcDateTime,
             ["state_updated_at"] = updated.UtcDateTime,
             ["metadata"] = thread.Metadata.DeepClone(),
+            ["config"] = new JsonObject(),
             ["status"] =
                 runs.Any(run => !ProtocolRunMapper.HasStopped(run)) ? "busy"
                 : runs.Any(run => run.Status == WorkStatus.InputRequired) ? "interrupted"
