@@ -47,6 +47,17 @@ public sealed class ClientServerReaderTests : IDisposable
         Assert.Contains("--from .mcp.json", note, StringComparison.Ordinal);
     }
 
+    [SkippableTheory]
+    [InlineData("vscode", ".config/Code/User/mcp.json", "servers")]
+    [InlineData("claude", ".config/Claude/claude_desktop_config.json", "mcpServers")]
+    [InlineData("gemini", ".gemini/settings.json", "mcpServers")]
+    public void Client_name_selects_the_users_file_even_with_a_byte_order_mark(string client, string file, string section)
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "The paths are those of Linux.");
+        Write(file, '\uFEFF' + $$"""{"{{section}}":{"s":{"command":"run"} } }""");
+        Assert.Equal("stdio://run", $"{Assert.Single(Read(client)).Registration!["url"]}");
+    }
+
     [Fact]
     public void Codex_settings_are_converted_without_expanding_variables()
     {
