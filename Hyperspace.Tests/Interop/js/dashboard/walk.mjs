@@ -151,6 +151,7 @@ try {
   await page.locator('.attempt', { hasText: 'broken on buyer' }).locator('.error').waitFor()
   await page.getByRole('link', { name: 'Overview' }).click()
   for (const figure of [/Earned today\s*0\.02/, /Spent today\s*0\.03/, /You owe\s*0\.01/]) await page.locator('.figures > div', { hasText: figure }).waitFor()
+  await page.locator('.figures > div', { hasText: /Problems\s*(None|\d+)\s*in \d+ checks/ }).waitFor()
 
   // Delete one of two notes.
   await sell('memory.store', { content: 'Staging is reset on Sundays.', audience: 'team' })
@@ -173,6 +174,8 @@ try {
       if (screenshots) await page.screenshot({ path: join(screenshots, `${view.toLowerCase()}-${size}.png`) })
       const isCut = () => [...document.querySelectorAll('.scroll')].some(table => table.scrollWidth > table.clientWidth)
       if (size === 'phone' && (await page.evaluate(isCut))) seen.problems.push(`${view}: a table is wider than a phone.`)
+      const wraps = () => [...document.querySelectorAll('time')].some(time => time.getClientRects().length > 1)
+      if (await page.evaluate(wraps)) seen.problems.push(`${view}: a date wraps on a ${size}.`)
     }
   }
 
