@@ -11,10 +11,7 @@ namespace Hyperspace.Actors.Evm;
 /// </summary>
 internal static class Eip712
 {
-    /// <summary>
-    /// Computes the 32-byte digest to sign. The caller must validate the lengths of untrusted addresses and <c>bytes32</c> values, because Nethereum pads
-    /// short values.
-    /// </summary>
+    /// <summary>Computes the 32-byte digest to sign. The caller must validate the length of a <c>bytes32</c> value, because Nethereum pads it.</summary>
     public static byte[] Digest<T>(TypedDataDomain domain, T message)
         where T : class
     {
@@ -28,12 +25,17 @@ internal static class Eip712
             },
             DomainRawValues =
             [
-                .. members.Select(m => new MemberValue { TypeName = m.Field.Type, Value = m.Field.Type == "address" ? Hex.Encode((byte[])m.Value) : m.Value }),
+                .. members.Select(m => new MemberValue { TypeName = m.Field.Type, Value = m.Field.Type == "address" ? Address((byte[])m.Value) : m.Value }),
             ],
             Message = MemberValueFactory.CreateFromMessage(message),
         };
         return Keccak256.Hash(Eip712TypedDataSigner.Current.EncodeTypedDataRaw(data));
     }
+
+    /// <summary>Converts an address to the value of an <c>address</c> member.</summary>
+    /// <exception cref="ArgumentException">The address is not 20 bytes.</exception>
+    public static string Address(ReadOnlySpan<byte> address) =>
+        address.Length == Secp256k1.AddressSize ? Hex.Encode(address) : throw new ArgumentException("The address must be 20 bytes.");
 
     private static IEnumerable<Type> StructTypes(Type type) =>
         type.GetProperties()

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Numerics;
+using Nethereum.ABI.FunctionEncoding.Attributes;
 
 namespace Hyperspace.Actors.Evm;
 
@@ -26,42 +28,59 @@ internal sealed record TransferAuthorization(
         "TransferWithAuthorization(address from,address to,uint256 value,uint256 validAfter,uint256 validBefore,bytes32 nonce)"u8
     );
 
-    private static readonly byte[] ReceiveTypeHash = Keccak256.Hash(
-        "ReceiveWithAuthorization(address from,address to,uint256 value,uint256 validAfter,uint256 validBefore,bytes32 nonce)"u8
-    );
-
     /// <summary>Computes the 32-byte digest that the owner signs.</summary>
-    public byte[] Digest(TokenDomain token) => Digest(token, TransferTypeHash);
+    public byte[] Digest(TokenDomain token) => Eip712.Digest(token.Domain, new Transfer(this));
 
     /// <summary>
     /// Computes the digest to sign for EIP-3009's <c>receiveWithAuthorization</c>, which is used to fund payment channels. Only the recipient
     /// (<see cref="To"/>) can submit that kind of authorization.
     /// </summary>
-    public byte[] ReceiveDigest(TokenDomain token) => Digest(token, ReceiveTypeHash);
+    public byte[] ReceiveDigest(TokenDomain token) => Eip712.Digest(token.Domain, new Receive(this));
 
     /// <summary>Returns whether the signature is the owner's canonical signature of this authorization.</summary>
-    public bool IsSigned(TokenDomain token, ReadOnlySpan<byte> signature) => Secp256k1.Library.IsSignedBy(From.Span, Digest(token), signature);
-
-    private byte[] Digest(TokenDomain token, ReadOnlySpan<byte> typeHash)
+    public bool IsSigned(TokenDomain token, ReadOnlySpan<byte> signature)
     {
+        // A seller runs this check for every paid HTTP request, so it avoids Nethereum (ADR-0002).
         Span<byte> encoded = stackalloc byte[7 * Word];
         encoded.Clear();
-        typeHash.CopyTo(encoded);
-        WriteAddress(From.Span, encoded[Word..(2 * Word)]);
-        WriteAddress(To.Span, encoded[(2 * Word)..(3 * Word)]);
+        TransferTypeHash.CopyTo(encoded);
+        From.Span.CopyTo(encoded[((2 * Word) - Secp256k1.AddressSize)..(2 * Word)]);
+        To.Span.CopyTo(encoded[((3 * Word) - Secp256k1.AddressSize)..(3 * Word)]);
         BinaryPrimitives.WriteUInt128BigEndian(encoded[((4 * Word) - 16)..], Value);
         BinaryPrimitives.WriteUInt64BigEndian(encoded[((5 * Word) - 8)..], ValidAfter);
         BinaryPrimitives.WriteUInt64BigEndian(encoded[((6 * Word) - 8)..], ValidBefore);
-        (Nonce.Length == Word ? Nonce.Span : throw new ArgumentException("The nonce must be 32 bytes.")).CopyTo(encoded[(6 * Word)..]);
-        var digest = new byte[Keccak256.Size];
+        Nonce.Span.CopyTo(encoded[(6 * Word)..]);
+        Span<byte> digest = stackalloc byte[Keccak256.Size];
         TypedData.WriteDigest(token.Separator, encoded, digest);
-        return digest;
+        return To.Length == Secp256k1.AddressSize && Nonce.Length == Word && Secp256k1.Library.IsSignedBy(From.Span, digest, signature);
     }
 
-    private static void WriteAddress(ReadOnlySpan<byte> address, Span<byte> word) =>
-        (address.Length == Secp256k1.AddressSize ? address : throw new ArgumentException("The address must be 20 bytes.")).CopyTo(
-            word[(Word - Secp256k1.AddressSize)..]
-        );
+    [Struct("TransferWithAuthorization")]
+    private sealed class Transfer(TransferAuthorization source) : Members(source);
+
+    [Struct("ReceiveWithAuthorization")]
+    private sealed class Receive(TransferAuthorization source) : Members(source);
+
+    private abstract class Members(TransferAuthorization source)
+    {
+        [Parameter("address", "from", 1)]
+        public string From { get; } = Eip712.Address(source.From.Span);
+
+        [Parameter("address", "to", 2)]
+        public string To { get; } = Eip712.Address(source.To.Span);
+
+        [Parameter("uint256", "value", 3)]
+        public BigInteger Value { get; } = source.Value;
+
+        [Parameter("uint256", "validAfter", 4)]
+        public BigInteger ValidAfter { get; } = source.ValidAfter;
+
+        [Parameter("uint256", "validBefore", 5)]
+        public BigInteger ValidBefore { get; } = source.ValidBefore;
+
+        [Parameter("bytes32", "nonce", 6)]
+        public byte[] Nonce { get; } = source.Nonce.Length == Word ? source.Nonce.ToArray() : throw new ArgumentException("The nonce must be 32 bytes.");
+    }
 }
 
 /// <summary>The EIP-712 domain of a token contract.</summary>
@@ -71,8 +90,11 @@ internal sealed record TransferAuthorization(
 /// <param name="token">The 20-byte address of the token contract.</param>
 internal sealed class TokenDomain(string name, string version, ulong chainId, ReadOnlySpan<byte> token)
 {
-    private readonly byte[] _separator = new TypedDataDomain(name, version, chainId, token.ToArray()).ComputeSeparator();
+    private byte[]? _separator;
+
+    /// <summary>The members of the domain.</summary>
+    public TypedDataDomain Domain { get; } = new(name, version, chainId, token.ToArray());
 
     /// <summary>The 32-byte domain separator.</summary>
-    public ReadOnlySpan<byte> Separator => _separator;
+    public ReadOnlySpan<byte> Separator => _separator ??= Domain.ComputeSeparator();
 }

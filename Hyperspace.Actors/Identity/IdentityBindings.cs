@@ -1,9 +1,11 @@
 using System.Buffers;
+using System.Numerics;
 using Google.Protobuf;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
+using Nethereum.ABI.FunctionEncoding.Attributes;
 
 namespace Hyperspace.Actors.Identity;
 
@@ -19,13 +21,8 @@ public sealed record VerifiedBinding(PeerId Peer, ReadOnlyMemory<byte> Address, 
 /// </summary>
 public static class IdentityBindings
 {
-    private const string PrimaryType = "IdentityBinding";
     private static readonly byte[] Domain = "hyperspace-identity-binding:1"u8.ToArray();
-    private static readonly byte[] Separator = new TypedDataDomain("Hyperspace Identity", "1").ComputeSeparator();
-
-    private static readonly TypedData Types = new(
-        new Dictionary<string, IReadOnlyList<TypedDataField>> { [PrimaryType] = [new("peerId", "string"), new("wallet", "address"), new("issuedMs", "uint64")] }
-    );
+    private static readonly TypedDataDomain WalletDomain = new("Hyperspace Identity", "1");
 
     /// <summary>Creates a binding that links the peer ID to the wallet address, and signs it with both keys.</summary>
     public static IdentityBinding Create(KeyPair keys, IWallet wallet, DateTimeOffset now)
@@ -90,14 +87,12 @@ public static class IdentityBindings
     }
 
     private static byte[] WalletDigest(PeerId peer, ReadOnlySpan<byte> address, ulong issuedMs) =>
-        Types.Digest(
-            Separator,
-            PrimaryType,
-            new Dictionary<string, object>
-            {
-                ["peerId"] = peer.ToString(),
-                ["wallet"] = address.ToArray(),
-                ["issuedMs"] = issuedMs,
-            }
-        );
+        Eip712.Digest(WalletDomain, new WalletMessage(peer.ToString(), Eip712.Address(address), issuedMs));
+
+    [Struct("IdentityBinding")]
+    private sealed record WalletMessage(
+        [property: Parameter("string", "peerId", 1)] string PeerId,
+        [property: Parameter("address", "wallet", 2)] string Wallet,
+        [property: Parameter("uint64", "issuedMs", 3)] BigInteger IssuedMs
+    );
 }
