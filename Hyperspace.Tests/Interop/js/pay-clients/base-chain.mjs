@@ -1,5 +1,5 @@
 // Makes an anvil chain (--chain-id 8453) resemble Base, and prints the contract addresses.
-//   node base-chain.mjs RPC_URL                      installs the test token, the batch-settlement stand-ins and Multicall3
+//   node base-chain.mjs RPC_URL                      installs the test token, the batch-settlement and upto stand-ins and Multicall3
 //   node base-chain.mjs RPC_URL mint ADDRESS UNITS   gives an account tokens
 //   node base-chain.mjs RPC_URL gas ADDRESS          gives an account ether
 //   node base-chain.mjs RPC_URL balance ADDRESS      prints an account's tokens
@@ -27,6 +27,8 @@ const commands = {
     await chain.install(addresses.token, bytecode('TestToken') + strings('USD Coin', '2', 'USDC'))
     await chain.install(addresses.escrow, bytecode('TestBatchSettlement'))
     await chain.install(addresses.collector, bytecode('TestDepositCollector') + word(addresses.escrow))
+    await chain.install(addresses.permit2, bytecode('TestPermit2'))
+    await chain.install(addresses.uptoProxy, bytecode('TestUptoProxy') + word(addresses.permit2))
     await chain.install(addresses.multicall, multicall3Bytecode)
     return addresses
   },
