@@ -22,7 +22,12 @@ internal sealed record ChainState
     private const int BumpPercent = 25;
 
     // Other parties decide how many of these calls there are, so they must not evict a top-up, which a contract would execute twice.
-    private static readonly byte[][] ClaimSelectors = [Abi.GetSelector(EscrowCalls.SettleSignature), Abi.GetSelector(TokenCalls.AuthorizedTransferSignature)];
+    private static readonly byte[][] ClaimSelectors =
+    [
+        Abi.GetSelector(EscrowCalls.SettleSignature),
+        Abi.GetSelector(TokenCalls.AuthorizedTransferSignature),
+        Abi.GetSelector(Permit2Calls.SettleSignature),
+    ];
 
     /// <summary>The retained intents, keyed by ID.</summary>
     public ImmutableDictionary<string, ChainIntent> Intents { get; init; } = ImmutableDictionary<string, ChainIntent>.Empty;

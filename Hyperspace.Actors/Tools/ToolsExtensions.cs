@@ -252,14 +252,16 @@ public static class ToolsExtensions
         if (peer.Options.Pay is { } pay)
         {
             var key = ChallengeKey.LoadOrCreate(peer.Options.DataDirectory);
-            var chargeVerifier = new ChargeVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, peer.Time, RandomNumberGenerator.GetBytes);
+            var chains = resolver.GetService<IChains>();
+            var upto = new UptoOffers(chains, resolver.GetService<IEvmNodes>(), peer.Identity.Wallet.Address, log, peer.Time);
+            var chargeVerifier = new ChargeVerifier(pay, chains, peer.Identity.Wallet.Address, key, peer.Time, RandomNumberGenerator.GetBytes);
             var sessions = new HttpStreamSeller(
                 calls,
                 new MppSessionVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, RandomNumberGenerator.GetBytes),
                 registry,
                 peer.Time
             );
-            var funds = new PayerBalanceCache(resolver.GetService<IChains>(), peer.Time);
+            var funds = new PayerBalanceCache(chains, peer.Time);
             var batch = new HttpBatchSeller(
                 calls,
                 Escrows.Get(resolver),
@@ -276,7 +278,20 @@ public static class ToolsExtensions
             resolver
                 .GetService<ToolSales>()
                 .SetSeller(
-                    new HttpToolSeller(calls, catalog, chargeVerifier, sessions, batch, funds, registry, outcomes, handler.PaidRuns, responseBudget, peer.Time)
+                    new HttpToolSeller(
+                        calls,
+                        catalog,
+                        chargeVerifier,
+                        sessions,
+                        batch,
+                        upto,
+                        funds,
+                        registry,
+                        outcomes,
+                        handler.PaidRuns,
+                        responseBudget,
+                        peer.Time
+                    )
                 );
         }
 

@@ -17,11 +17,11 @@ public interface IChargeMessage
     PayerKey PayerKey { get; }
 }
 
-/// <summary>A verified EIP-3009 authorization. Addresses, the nonce and the signature are lowercase hex strings with a <c>0x</c> prefix.</summary>
+/// <summary>A verified EIP-3009 or Permit2 authorization. Addresses, the nonce and the signature are lowercase hex with a <c>0x</c> prefix.</summary>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="Token">The address of the token contract.</param>
 /// <param name="From">The payer's address.</param>
-/// <param name="To">The payee's address, which is this peer's wallet.</param>
+/// <param name="To">The payee's address, which is this peer's wallet or its payout address.</param>
 /// <param name="Value">The authorized amount. One micro-unit equals one base unit of the token.</param>
 /// <param name="ValidAfter">The start of the validity period, in Unix seconds.</param>
 /// <param name="ValidBefore">The end of the validity period, in Unix seconds.</param>
@@ -39,6 +39,12 @@ public sealed record ChargeAuthorization(
     string Signature
 )
 {
+    /// <summary>The only account that can submit a Permit2 authorization, whose <see cref="Value"/> is a maximum. Null for EIP-3009.</summary>
+    public string? Settler { get; init; }
+
+    /// <summary>Whether <see cref="To"/> is a payout address outside this peer's wallet.</summary>
+    public bool IsPayout { get; init; }
+
     /// <summary>
     /// The unique ID of this payment authorization, made from its chain, token and nonce. The ID ensures that an authorization is counted only once, even if a
     /// client sends it in several different payment headers.
@@ -82,6 +88,9 @@ public static class ChargeCommands
     /// <param name="BodyHash">The SHA-256 hash of the response body, as 64 lowercase hex digits.</param>
     public sealed record Served(PayerKey PayerKey, string PaymentId, int Status, string BodyHash) : IChargeMessage
     {
+        /// <summary>The part of a Permit2 authorization to charge, in micro-units, or null to charge all of it.</summary>
+        public ulong? UsedMicro { get; init; }
+
         /// <summary>The tool's result, or null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
@@ -103,6 +112,9 @@ public static class ChargeCommands
         /// charge takes too long, the payer is informed without waiting for that decision.
         /// </summary>
         public bool PayerWasNotified { get; init; }
+
+        /// <summary>The part of a Permit2 authorization to charge if the charge is not waived, in micro-units, or null to charge all of it.</summary>
+        public ulong? UsedMicro { get; init; }
 
         /// <summary>The result to store for the payer if the failed call is not refunded. Null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
@@ -34,6 +35,8 @@ public sealed class BatchShop : IAsyncLifetime
     private PeerProcess? _peer;
     private bool _usesFacilitator;
     private int _runs;
+
+    internal IChainSettings Settings => _peer!.Services.GetRequiredService<IChainSettings>();
 
     internal HttpClient Http { get; } = new();
 
@@ -98,12 +101,19 @@ public sealed class BatchShop : IAsyncLifetime
         await Eventually.TrueAsync(async () => (await SendAsync(null)).Required!["accepts"]!.AsArray().Any(a => (string?)a!["scheme"] == "batch-settlement"));
     }
 
-    internal async Task<BatchResponse> SendAsync(JsonObject? payload, string query = "lighthouse", string? key = null)
+    internal Task<BatchResponse> SendAsync(JsonObject? payload, string query = "lighthouse", string? key = null) =>
+        PayAsync(payload is null ? null : X402Headers.Write(BatchBuyer.ToPayment(payload, Price)), query, key);
+
+    /// <summary>Sends a request with a <c>PAYMENT-SIGNATURE</c> header of any scheme.</summary>
+    internal async Task<BatchResponse> PayAsync(string? payment, string query = "lighthouse", string? key = null, string tool = "docs")
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, Url) { Content = new StringContent(JsonSerializer.Serialize(new { query })) };
-        if (payload is not null)
+        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(Url, tool))
         {
-            request.Headers.Add(X402Headers.Signature, X402Headers.Write(BatchBuyer.ToPayment(payload, Price)));
+            Content = new StringContent(JsonSerializer.Serialize(new { query })),
+        };
+        if (payment is not null)
+        {
+            request.Headers.Add(X402Headers.Signature, payment);
         }
 
         if (key is not null)

@@ -1,8 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Contracts;
-using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
@@ -32,44 +29,25 @@ internal sealed partial class ChargeActor
             if (_settling.Add(id))
             {
                 _state = _state with { Submitted = _state.Submitted.Add(id) };
-                SubmitAsync(payment)
+                _settler
+                    .SettleAsync(payment)
                     .PipeTo(Self, success: view => new SettlementProgress(id, view, null), failure: e => new SettlementProgress(id, null, e.Message));
             }
         }
     }
 
-    /// <summary>
-    /// Submits a settlement transaction and waits a limited time for it to become final. Calling this method again is safe, because the transaction is
-    /// requested under the same ID.
-    /// </summary>
-    private async Task<ChainIntentView> SubmitAsync(ChargePayment payment)
-    {
-        var chain = _registry.Get<ActorKeys.Chain>();
-        var reply = await chain.Ask<object>(ChargeTransactionBuilder.CreateIntent(payment), _times.SubmitTimeout);
-        if (reply is ChainIntentView { Status: ChainIntentStatus.Pending })
-        {
-            reply = await chain.Ask<object>(
-                new ChainCommands.Await(payment.IntentId, _times.ConfirmationTimeout),
-                _times.ConfirmationTimeout + _times.SubmitTimeout
-            );
-        }
-
-        return reply is ChainIntentView view
-            ? view
-            : throw new InvalidOperationException(
-                reply is Refusal refusal ? refusal.Message : $"Unexpected reply from the chain actor: {reply.GetType().Name}."
-            );
-    }
-
     private void OnSettlement(SettlementProgress progress)
     {
-        _settling.Remove(progress.PaymentId);
         if (progress.Failure is not null)
         {
             Log.Warning("On-chain settlement of a payment from {0} did not complete; will retry: {1}", _state.PayerKey, progress.Failure);
+
+            // The payment keeps its slot for a while. Otherwise every sale would repeat all failed requests to the node and the facilitator.
+            Timers.StartSingleTimer(progress.PaymentId, new RetryAllowed(progress.PaymentId), 2 * _times.CheckInterval);
             return;
         }
 
+        _settling.Remove(progress.PaymentId);
         switch (_state.Decide(progress.PaymentId, progress.View!))
         {
             case null:

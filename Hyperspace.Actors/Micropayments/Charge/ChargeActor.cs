@@ -10,6 +10,7 @@ using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
@@ -31,6 +32,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private readonly TimeProvider _time;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ChargeTimeouts _times;
+    private readonly ChargeSettler _settler;
     private readonly HashSet<string> _settling = new(StringComparer.Ordinal);
     private readonly Queue<(IActorRef Sender, ChargeCommands.Accept Accept)> _unlisted = new();
     private readonly HashSet<string> _unwritten = new(StringComparer.Ordinal);
@@ -43,10 +45,10 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private long _snapshotAt;
     private DateTimeOffset _retriedAt;
 
-    public ChargeActor(PayerKey payerKey, PayOptions options, ChargeTimeouts times, TimeProvider time, IReadOnlyActorRegistry registry)
+    public ChargeActor(PayerKey payerKey, PayOptions options, ChargeTimeouts times, TimeProvider time, IReadOnlyActorRegistry registry, ChargeSettler settler)
         : base("charge-" + payerKey, Journals.Payments)
     {
-        (_state, _options, _times, _time, _registry) = (new ChargeState(payerKey), options, times, time, registry);
+        (_state, _options, _times, _time, _registry, _settler) = (new ChargeState(payerKey), options, times, time, registry, settler);
 
         Recover<SnapshotOffer>(offer => (_state, _snapshotAt) = (((ChargeSnapshot)offer.Snapshot).State, offer.Metadata.SequenceNr));
         Recover<ChargeEvents.Accepted>(e => _state = _state.Apply(e));
@@ -73,6 +75,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         Command<Listed>(OnListed);
         Command<Tick>(_ => CheckSettlements());
         Command<SettlementProgress>(OnSettlement);
+        Command<RetryAllowed>(retry => _settling.Remove(retry.PaymentId));
         Command<ReceiveTimeout>(_ => PassivateIfIdle());
         Command<ChargedPayerListed>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Failed to remove {0} from the payer list: {1}", PersistenceId, refusal.Message));
@@ -207,7 +210,11 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             }
             else if (evt is ChargeEvents.Refunded refunded && _state.Payments.TryGetValue(refunded.PaymentId, out var payment))
             {
-                PeerTelemetry.RecordRefund(payment.Authorization.Value);
+                PeerTelemetry.RecordRefund(new Amount(payment.Micro, payment.Authorization.Value.Currency));
+            }
+            else if (evt is ChargeEvents.Served { UnusedMicro: > 0 } partly && _state.Payments.TryGetValue(partly.PaymentId, out payment))
+            {
+                PeerTelemetry.RecordRefund(new Amount(partly.UnusedMicro, payment.Authorization.Value.Currency));
             }
 
             ChargeFaults.HitAfter(evt);
@@ -285,6 +292,8 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private sealed record Listed(bool Ok);
 
     private sealed record SettlementProgress(string PaymentId, ChainIntentView? View, string? Failure);
+
+    private sealed record RetryAllowed(string PaymentId);
 
     private sealed record Tick
     {

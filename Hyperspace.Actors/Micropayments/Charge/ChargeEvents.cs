@@ -14,7 +14,11 @@ internal static class ChargeEvents
     }
 
     /// <summary>This peer has served the request that a payment was made for.</summary>
-    public sealed record Served(string PaymentId, int Status, string BodyHash) : CallEnded;
+    public sealed record Served(string PaymentId, int Status, string BodyHash) : CallEnded
+    {
+        /// <summary>The part of the authorized amount that is not charged, in micro-units.</summary>
+        public ulong UnusedMicro { get; init; }
+    }
 
     /// <summary>
     /// A payment was refunded because its request was not served. No money moves: this peer never submits the payer's authorization to the chain.

@@ -1,9 +1,11 @@
 using System.Net;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
@@ -37,7 +39,9 @@ public static class ChargeExtensions
                 {
                     var pay = options.Pay ?? new PayOptions { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
                     var time = resolver.GetService<TimeProvider>();
-                    return key => ActorProps.Create(() => new ChargeActor(new PayerKey(key), pay, timeouts, time, registry));
+                    var wallet = resolver.GetService<PeerIdentity>()?.Wallet.Address ?? default;
+                    var settler = new ChargeSettler(resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), wallet, registry, timeouts, time);
+                    return key => ActorProps.Create(() => new ChargeActor(new PayerKey(key), pay, timeouts, time, registry, settler));
                 },
                 EntityExtensions.CreateIdExtractor<IChargeMessage>(message => message.PayerKey.Value)
             )

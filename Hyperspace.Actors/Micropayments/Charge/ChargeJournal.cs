@@ -25,8 +25,9 @@ internal static class ChargeJournal
                         PaymentId = e.PaymentId,
                         Status = e.Status,
                         BodyHash = e.BodyHash,
+                        UnusedMicro = e.UnusedMicro,
                     },
-                m => new(m.PaymentId, m.Status, m.BodyHash)
+                m => new(m.PaymentId, m.Status, m.BodyHash) { UnusedMicro = m.UnusedMicro }
             )
             .Map<ChargeEvents.Refunded, Journal.ChargeGivenBack>(
                 "charge-given-back:1",
@@ -93,6 +94,8 @@ internal static class ChargeJournal
             ValidBefore = a.ValidBefore,
             Nonce = Bytes(a.Nonce),
             Signature = Bytes(a.Signature),
+            Settler = a.Settler is null ? ByteString.Empty : Bytes(a.Settler),
+            IsPayout = a.IsPayout,
             Fingerprint = fingerprint,
             IdempotencyKey = idempotencyKey ?? "",
             AtUnixMs = at.ToUnixTimeMilliseconds(),
@@ -110,7 +113,11 @@ internal static class ChargeJournal
                 m.ValidBefore,
                 Text(m.Nonce),
                 Text(m.Signature)
-            ),
+            )
+            {
+                Settler = m.Settler.IsEmpty ? null : Text(m.Settler),
+                IsPayout = m.IsPayout,
+            },
             m.Fingerprint,
             m.IdempotencyKey.Length > 0 ? m.IdempotencyKey : null,
             DateTimeOffset.FromUnixTimeMilliseconds(m.AtUnixMs)
@@ -137,6 +144,7 @@ internal static class ChargeJournal
                     BodyHash = p.BodyHash,
                     Settlement = (uint)p.Settlement,
                     Attempt = (uint)p.Attempt,
+                    UnusedMicro = p.UnusedMicro,
                 }),
             },
             Keys = { snapshot.State.Keys.OldestFirst.Select(k => new Journal.ChargeKey { IdempotencyKey = k.Key, PaymentId = k.Value }) },
@@ -156,6 +164,7 @@ internal static class ChargeJournal
                     BodyHash = p.BodyHash,
                     Settlement = (SettlementStatus)p.Settlement,
                     Attempt = (int)p.Attempt,
+                    UnusedMicro = p.UnusedMicro,
                 };
             })
             .ToList();

@@ -7,46 +7,6 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>The on-chain settlement status of a payment.</summary>
-internal enum SettlementStatus
-{
-    /// <summary>The payment is not settled yet.</summary>
-    Open,
-
-    /// <summary>The payment is settled on chain.</summary>
-    Settled,
-
-    /// <summary>The settlement transaction failed.</summary>
-    Failed,
-
-    /// <summary>The payment will never be collected, because the tool that it paid for failed or never ran.</summary>
-    Refunded,
-}
-
-/// <summary>An accepted payment authorization and its settlement status.</summary>
-/// <param name="Authorization">The signed authorization.</param>
-/// <param name="Fingerprint">The fingerprint of the request that was paid for.</param>
-/// <param name="IdempotencyKey">The client's idempotency key for the request, if any.</param>
-/// <param name="AcceptedAt">The time at which the authorization was accepted.</param>
-internal sealed record ChargePayment(ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, DateTimeOffset AcceptedAt)
-{
-    public bool IsServed { get; init; }
-
-    public int Status { get; init; }
-
-    public string BodyHash { get; init; } = "";
-
-    public SettlementStatus Settlement { get; init; }
-
-    /// <summary>The number of failed settlement attempts so far. Each attempt uses a separate transaction.</summary>
-    public int Attempt { get; init; }
-
-    public ulong Micro => Authorization.Value.MicroUnits;
-
-    /// <summary>The ID under which the transaction for the current settlement attempt is submitted.</summary>
-    public string IntentId => $"charge-{Authorization.ChainId}-{Authorization.Nonce}" + (Attempt > 0 ? $"-{Attempt}" : "");
-}
-
 /// <summary>The result of a charge command: an optional event to persist, and the reply to send afterward.</summary>
 internal readonly record struct ChargeDecision(object? Event, object Reply);
 
@@ -212,7 +172,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
             return new ChargeDecision(null, ToView());
         }
 
-        var evt = new ChargeEvents.Served(served.PaymentId, served.Status, served.BodyHash) { Outcome = served.Outcome };
+        var evt = payment.Serve(served.Status, served.BodyHash, served.Outcome, served.UsedMicro);
         return new ChargeDecision(evt, Apply(evt).ToView());
     }
 
@@ -235,7 +195,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
         return new ChargeDecision(
             isFree
                 ? new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now)
-                : new ChargeEvents.Served(failed.PaymentId, failed.Status, failed.BodyHash) { Outcome = failed.Outcome },
+                : payment.Serve(failed.Status, failed.BodyHash, failed.Outcome, failed.UsedMicro),
             new ChargeEnded(PayerKey, failed.PaymentId, isFree)
         );
     }
@@ -325,23 +285,22 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             case ChargeEvents.Accepted e:
                 var id = e.Authorization.PaymentId;
-                var state = Prune(e.At);
-                return (
-                    state with
-                    {
-                        Payments = state.Payments.Add(id, new ChargePayment(e.Authorization, e.Fingerprint, e.IdempotencyKey, e.At)),
-                        Keys = e.IdempotencyKey is null ? Keys : Keys.With(e.IdempotencyKey, id),
-                    }
-                ).AddUnsettled(e.Authorization);
-            case ChargeEvents.Served e:
-                return With(e.PaymentId, p => p with { IsServed = true, Status = e.Status, BodyHash = e.BodyHash }) with
+                var (state, accepted) = (Prune(e.At), new ChargePayment(e.Authorization, e.Fingerprint, e.IdempotencyKey, e.At));
+                return state.AddUnsettled(accepted) with
                 {
+                    Payments = state.Payments.Add(id, accepted),
+                    Keys = e.IdempotencyKey is null ? Keys : Keys.With(e.IdempotencyKey, id),
+                };
+            case ChargeEvents.Served e:
+                var served = Payments[e.PaymentId] with { IsServed = true, Status = e.Status, BodyHash = e.BodyHash, UnusedMicro = e.UnusedMicro };
+                return (e.UnusedMicro == 0 ? this : RemoveUnsettled(Payments[e.PaymentId]).AddUnsettled(served)) with
+                {
+                    Payments = Payments.SetItem(e.PaymentId, served),
                     InService = InService.Remove(e.PaymentId),
-                    ServedMicro = ServedMicro + Payments[e.PaymentId].Micro,
+                    ServedMicro = ServedMicro + served.Micro,
                 };
             case ChargeEvents.Refunded e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Refunded, IsServed = false })
-                    .RemoveUnsettled(Payments[e.PaymentId].Authorization) with
+                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Refunded, IsServed = false }).RemoveUnsettled(Payments[e.PaymentId]) with
                 {
                     InService = InService.Remove(e.PaymentId),
                     ServedMicro = ServedMicro - (Payments[e.PaymentId].IsServed ? Payments[e.PaymentId].Micro : 0),
@@ -353,19 +312,18 @@ internal sealed record ChargeState(PayerKey PayerKey)
                             .RemoveRange(0, Math.Max(0, UncoveredRefundTimes.Count + 1 - ChannelLimits.RefundsPerWindow)),
                 };
             case ChargeEvents.Settled e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Settled }).RemoveUnsettled(Payments[e.PaymentId].Authorization) with
+                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Settled }).RemoveUnsettled(Payments[e.PaymentId]) with
                 {
                     SettledMicro = SettledMicro + Payments[e.PaymentId].Micro,
                     Submitted = Submitted.Remove(e.PaymentId),
                 };
             case ChargeEvents.Failed e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Failed }).RemoveUnsettled(Payments[e.PaymentId].Authorization) with
+                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Failed }).RemoveUnsettled(Payments[e.PaymentId]) with
                 {
                     OwedMicro = OwedMicro + Payments[e.PaymentId].Micro,
                 };
             case ChargeEvents.Retried e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Open, Attempt = p.Attempt + 1 })
-                    .AddUnsettled(Payments[e.PaymentId].Authorization) with
+                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Open, Attempt = p.Attempt + 1 }).AddUnsettled(Payments[e.PaymentId]) with
                 {
                     OwedMicro = OwedMicro - Payments[e.PaymentId].Micro,
                 };
@@ -391,9 +349,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
     private static bool CanPrune(ChargePayment payment, DateTimeOffset now) =>
         payment.Settlement is SettlementStatus.Settled or SettlementStatus.Refunded && GetRemainingValidity(payment, now) < -ClockSkew;
 
-    private ChargeState AddUnsettled(ChargeAuthorization authorization)
+    private ChargeState AddUnsettled(ChargePayment payment)
     {
-        var (tokenKey, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
+        var (authorization, tokenKey, micro) = (payment.Authorization, (payment.Authorization.ChainId, payment.Authorization.Token), payment.Micro);
         return this with
         {
             Open = Open.Add(authorization.PaymentId),
@@ -402,9 +360,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
         };
     }
 
-    private ChargeState RemoveUnsettled(ChargeAuthorization authorization)
+    private ChargeState RemoveUnsettled(ChargePayment payment)
     {
-        var (tokenKey, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
+        var (authorization, tokenKey, micro) = (payment.Authorization, (payment.Authorization.ChainId, payment.Authorization.Token), payment.Micro);
         var remaining = UnsettledByToken[tokenKey] - micro;
         return this with
         {

@@ -1,22 +1,37 @@
+using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
-using Hyperspace.Contracts.Chain;
+using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>
-/// Builds the EIP-3009 <c>transferWithAuthorization</c> transaction that settles an authorization. Any account can send the transaction, but the funds can go
-/// only to the payee.
-/// </summary>
+/// <summary>Builds the contract call or the facilitator request that settles an authorization. The funds can go only to the signed recipient.</summary>
 internal static class ChargeTransactionBuilder
 {
-    /// <summary>Creates the request for the transaction that settles a payment on chain.</summary>
-    public static ChainCommands.Submit CreateIntent(ChargePayment payment)
+    private const ulong FacilitatorTimeoutSeconds = 60;
+
+    /// <summary>Returns the contract and the call data (<c>0x…</c>) that transfer an amount. EIP-3009 always transfers the authorized amount.</summary>
+    public static (string To, string Data) CreateCall(ChargeAuthorization a, ulong micro) =>
+        a.Settler is null
+            ? (a.Token, Hex.Encode(TokenCalls.TransferWithAuthorization(ToTransfer(a), Hex.Parse(a.Signature))))
+            : (Hex.Encode(Permit2Authorization.UptoProxy.Span), Hex.Encode(Permit2Calls.Settle(ToPermit(a), micro, Hex.Parse(a.Signature))));
+
+    /// <summary>Creates a facilitator's settlement request. An MPP charge is sent as the equivalent x402 <c>exact</c> payment.</summary>
+    public static (JsonObject Payload, JsonObject Requirements) CreateFacilitatorRequest(ChargePayment payment, ChainToken token)
     {
-        var a = payment.Authorization;
-        var transfer = new TransferAuthorization(Bytes(a.From), Bytes(a.To), a.Value.MicroUnits, a.ValidAfter, a.ValidBefore, Bytes(a.Nonce));
-        return new ChainCommands.Submit(payment.IntentId, a.ChainId, a.Token, Hex.Encode(TokenCalls.TransferWithAuthorization(transfer, Bytes(a.Signature))));
+        var (a, signature) = (payment.Authorization, Hex.Parse(payment.Authorization.Signature));
+        var exact = new X402Requirements(a.ChainId, payment.Micro, Hex.Parse(a.Token), Hex.Parse(a.To), FacilitatorTimeoutSeconds, token.Name, token.Version);
+        return a.Settler is null
+            ? (new JsonObject { ["signature"] = a.Signature, ["authorization"] = new SignedTransfer(ToTransfer(a), signature).ToJson() }, exact.ToJson())
+            : (UptoPayment.CreatePayload(ToPermit(a), signature), UptoPayment.CreateRequirements(exact, a.Settler));
     }
 
-    private static byte[] Bytes(string text) => Hex.Parse(text);
+    private static TransferAuthorization ToTransfer(ChargeAuthorization a) =>
+        new(Hex.Parse(a.From), Hex.Parse(a.To), a.Value.MicroUnits, a.ValidAfter, a.ValidBefore, Hex.Parse(a.Nonce));
+
+    private static Permit2Authorization ToPermit(ChargeAuthorization a) =>
+        new(ToTransfer(a), Hex.Parse(a.Token), Permit2Authorization.UptoProxy, Hex.Parse(a.Settler!));
 }

@@ -1,6 +1,8 @@
 using System.Buffers.Text;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Mpp;
@@ -15,7 +17,11 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// <param name="Price">The price of one request.</param>
 /// <param name="Description">A human-readable description of the resource.</param>
 /// <param name="Digest">The RFC 9530 digest of the request body, to which MPP credentials are bound, or null if there is no body.</param>
-internal sealed record ChargeRoute(string Path, Amount Price, string Description, string? Digest);
+internal sealed record ChargeRoute(string Path, Amount Price, string Description, string? Digest)
+{
+    /// <summary>Whether <see cref="Price"/> is only a maximum, so that <c>upto</c> is the only scheme that can pay.</summary>
+    public bool IsMetered { get; init; }
+}
 
 /// <summary>The protocol that carries an HTTP payment.</summary>
 internal enum PaymentProtocol
@@ -48,25 +54,27 @@ internal sealed record VerifiedCharge(ChargeAuthorization Authorization, Payment
 internal sealed record ChargeChallenge(IReadOnlyList<string> Mpp, X402PaymentRequired X402);
 
 /// <summary>
-/// Issues payment challenges and verifies credentials for the MPP <c>evm/charge</c> and x402 <c>exact</c> schemes. A challenge's ID proves that this peer
+/// Issues payment challenges and verifies credentials for MPP <c>evm/charge</c>, x402 <c>exact</c> and <c>upto</c>. A challenge's ID proves that this peer
 /// issued it. Reused authorizations are detected separately, by <see cref="ChargeState"/>. This type is stateless and thread-safe, and needs no network access.
 /// </summary>
 internal sealed class ChargeVerifier(
     PayOptions options,
-    IReadOnlyList<ChainOptions> chains,
-    ReadOnlyMemory<byte> payTo,
+    IChains chains,
+    ReadOnlyMemory<byte> wallet,
     ChallengeKey key,
     TimeProvider time,
     Func<int, byte[]> random
 )
 {
     private const int NonceSize = 16;
-    private readonly Uri _url = options.PublicUrl ?? new Uri($"http://{options.Listen}");
-
-    private readonly Dictionary<ulong, (ChainOptions Chain, TokenDomain Domain)> _chains = chains.ToDictionary(
-        chain => chain.ChainId,
-        chain => (chain, new TokenDomain(chain.Token.Name, chain.Token.Version, chain.ChainId, chain.Token.Address.Span))
+    private static readonly PaymentProblem OtherResource = PaymentProblem.InvalidChallenge(
+        "The payment is for a different resource. Pay for the resource in this response."
     );
+    private static readonly PaymentProblem OtherNetwork = PaymentProblem.InvalidChallenge(
+        "The network is not one of the offered payment options. Choose an option from this response."
+    );
+    private readonly ConditionalWeakTable<ChainOptions, TokenDomain> _domains = [];
+    private readonly Uri _url = options.PublicUrl ?? new Uri($"http://{options.Listen}");
 
     /// <summary>The realm that is sent to clients in challenges.</summary>
     public string Realm => _url.Authority;
@@ -80,30 +88,29 @@ internal sealed class ChargeVerifier(
         var expires = MppReceipt.FormatRfc3339(time.GetUtcNow() + options.ChallengeLifetime);
         var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });
         var units = route.Price.MicroUnits;
+        var offered = route.IsMetered ? [] : GetChains(route.Price.Currency).ToList();
         return new ChargeChallenge(
             [
-                .. GetChains(route.Price.Currency)
-                    .Select(chain =>
-                        key.Issue(
-                                new MppChallenge("", Realm, EvmCharge.Method, EvmCharge.Intent, EncodeRequest(chain, units))
-                                {
-                                    Description = route.Description,
-                                    Digest = route.Digest,
-                                    Expires = expires,
-                                    Opaque = opaque,
-                                }
-                            )
-                            .ToHeader()
-                    ),
+                .. offered.Select(chain =>
+                    key.Issue(
+                            new MppChallenge("", Realm, EvmCharge.Method, EvmCharge.Intent, EncodeRequest(chain, units))
+                            {
+                                Description = route.Description,
+                                Digest = route.Digest,
+                                Expires = expires,
+                                Opaque = opaque,
+                            }
+                        )
+                        .ToHeader()
+                ),
             ],
-            new X402PaymentRequired(
-                GetUrl(route),
-                route.Description,
-                error,
-                [.. GetChains(route.Price.Currency).Select(chain => CreateRequirements(chain, units))]
-            )
+            new X402PaymentRequired(GetUrl(route), route.Description, error, [.. offered.Select(chain => CreateRequirements(chain, units))])
         );
     }
+
+    /// <summary>Creates the <c>upto</c> payment option for a route on a chain.</summary>
+    public JsonObject CreateUptoOffer(ChargeRoute route, ChainOptions chain, string settler) =>
+        UptoPayment.CreateRequirements(CreateRequirements(chain, route.Price.MicroUnits), settler);
 
     /// <summary>Verifies an MPP credential (<c>Authorization: Payment …</c>) for a route.</summary>
     public (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyMpp(string header, ChargeRoute route)
@@ -142,9 +149,8 @@ internal sealed class ChargeVerifier(
         if (
             request?["methodDetails"] is not JsonObject details
             || JsonObjectMembers.GetUInt64(details, "chainId") is not { } chainId
-            || !_chains.TryGetValue(chainId, out var target)
-            || target.Chain.Token.Currency != route.Price.Currency.Code
-            || challenge.Request != EncodeRequest(target.Chain, route.Price.MicroUnits)
+            || GetChains(route.Price.Currency).FirstOrDefault(chain => chain.ChainId == chainId) is not { } target
+            || challenge.Request != EncodeRequest(target, route.Price.MicroUnits)
         )
         {
             return Reject(
@@ -193,24 +199,25 @@ internal sealed class ChargeVerifier(
     {
         if (X402Payment.Read(header) is not { } payment)
         {
-            return Reject(
-                PaymentProblem.Malformed(
-                    "Invalid payment: expected base64-encoded {x402Version: 2, resource, accepted, payload}. "
-                        + "The authorization must have integers as decimal strings and a 65-byte signature."
-                )
-            );
+            return UptoPayment.Read(header) is { } upto
+                ? VerifyUpto(upto, route)
+                : Reject(
+                    PaymentProblem.Malformed(
+                        "Invalid payment: expected base64-encoded {x402Version: 2, resource, accepted, payload}. "
+                            + "The authorization must have integers as decimal strings and a 65-byte signature."
+                    )
+                );
         }
 
         // A payment without a resource is bound to the first request that it is sent with.
         if (payment.Url is { } url && url != GetUrl(route))
         {
-            return Reject(PaymentProblem.InvalidChallenge("The payment is for a different resource. Pay for the resource in this response."));
+            return Reject(OtherResource);
         }
 
         return
-            !_chains.TryGetValue(payment.Accepted.ChainId, out var target)
-            || target.Chain.Token.Currency != route.Price.Currency.Code
-            || !payment.Accepted.Equals(CreateRequirements(target.Chain, route.Price.MicroUnits))
+            GetChains(route.Price.Currency).FirstOrDefault(chain => chain.ChainId == payment.Accepted.ChainId) is not { } target
+            || !payment.Accepted.Equals(CreateRequirements(target, route.Price.MicroUnits))
             ? Reject(
                 PaymentProblem.InvalidChallenge(
                     "The payment's 'accepted' field does not match any offered payment option. Choose an option from this response."
@@ -232,13 +239,25 @@ internal sealed class ChargeVerifier(
             );
         }
 
-        var target = _chains.Values.FirstOrDefault(c =>
-            X402Version1.GetNetworkName(c.Chain.ChainId) == network && c.Chain.Token.Currency == route.Price.Currency.Code
-        );
-        return target.Chain is null
-            ? Reject(PaymentProblem.InvalidChallenge("The network is not one of the offered payment options. Choose an option from this response."))
+        return GetChains(route.Price.Currency).FirstOrDefault(chain => X402Version1.GetNetworkName(chain.ChainId) == network) is not { } target
+            ? Reject(OtherNetwork)
             : Verify(transfer, target, route, PaymentProtocol.X402Version1);
     }
+
+    // UptoOffers checks the settler and the allowance, which need the network.
+    private (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyUpto(UptoPayment payment, ChargeRoute route) =>
+        GetChains(route.Price.Currency).FirstOrDefault(chain => EvmText.FormatNetwork(chain.ChainId) == payment.Network) switch
+        {
+            null => Reject(OtherNetwork),
+            _ when payment.Url is { } url && url != GetUrl(route) => Reject(OtherResource),
+            _ when !payment.Permit.Spender.Span.SequenceEqual(Permit2Authorization.UptoProxy.Span) => Reject(
+                PaymentProblem.NotVerified($"The permit's spender must be x402's upto proxy, {Hex.Checksummed(Permit2Authorization.UptoProxy.Span)}.")
+            ),
+            var chain when !payment.Permit.Token.Span.SequenceEqual(chain.Token.Address.Span) => Reject(
+                PaymentProblem.NotVerified($"The permit's token must be {Hex.Checksummed(chain.Token.Address.Span)}.")
+            ),
+            var chain => Verify(new SignedTransfer(payment.Permit.Transfer, payment.Signature), chain, route, PaymentProtocol.X402, payment.Permit),
+        };
 
     /// <summary>
     /// Verifies that a payment authorization pays the exact price to this peer and is signed by the payer. The authorization must stay valid long enough to be
@@ -246,18 +265,23 @@ internal sealed class ChargeVerifier(
     /// </summary>
     private (VerifiedCharge? Charge, PaymentProblem? Problem) Verify(
         SignedTransfer transfer,
-        (ChainOptions Chain, TokenDomain Domain) target,
+        ChainOptions chain,
         ChargeRoute route,
-        PaymentProtocol protocol
+        PaymentProtocol protocol,
+        Permit2Authorization? permit = null
     )
     {
-        var (authorization, chain, now) = (transfer.Authorization, target.Chain, time.GetUtcNow());
+        var (authorization, payTo, now) = (transfer.Authorization, GetPayTo(chain), time.GetUtcNow());
+        var token = _domains.GetValue(chain, static c => new TokenDomain(c.Token.Name, c.Token.Version, c.ChainId, c.Token.Address.Span));
         var (maxValidAfter, minValidBefore) = (
             (ulong)(now + ChargeState.MaxStartDelay).ToUnixTimeSeconds(),
             Math.Max((ulong)now.ToUnixTimeSeconds(), authorization.ValidAfter) + (ulong)options.MinValidity.TotalSeconds
         );
         return authorization switch
         {
+            _ when route.IsMetered && permit is null => Reject(
+                PaymentProblem.InvalidChallenge("This tool is charged per token. Choose an option from this response.")
+            ),
             _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Reject(
                 PaymentProblem.NotVerified("The authorization's recipient does not match the wallet address in the payment request.")
             ),
@@ -269,7 +293,9 @@ internal sealed class ChargeVerifier(
                     $"The authorization becomes valid more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. Check the client's clock."
                 )
             ),
-            _ when !authorization.IsSigned(target.Domain, transfer.Signature.Span) => Reject(
+            _ when permit is not null && !Secp256k1.Library.IsSignedBy(authorization.From.Span, permit.Digest(chain.ChainId), transfer.Signature.Span) =>
+                Reject(PaymentProblem.NotVerified($"Invalid signature: the payer must sign this permit in Permit2's EIP-712 domain on chain {chain.ChainId}.")),
+            _ when permit is null && !authorization.IsSigned(token, transfer.Signature.Span) => Reject(
                 PaymentProblem.NotVerified(
                     $"Invalid signature: the payer must sign this authorization in the token's EIP-712 domain ({chain.Token.Name}, version "
                         + $"{chain.Token.Version}, chain {chain.ChainId}). The signature must be 65 bytes with a low s value, and v must be 27 or 28."
@@ -287,7 +313,11 @@ internal sealed class ChargeVerifier(
                         authorization.ValidBefore,
                         Hex.Encode(authorization.Nonce.Span),
                         Hex.Encode(transfer.Signature.Span)
-                    ),
+                    )
+                    {
+                        Settler = permit is null ? null : Hex.Encode(permit.Settler.Span),
+                        IsPayout = !payTo.Span.SequenceEqual(wallet.Span),
+                    },
                     protocol
                 )
                 {
@@ -304,15 +334,17 @@ internal sealed class ChargeVerifier(
         };
     }
 
-    private IEnumerable<ChainOptions> GetChains(Currency currency) => chains.Where(chain => chain.Token.Currency == currency.Code);
+    private IEnumerable<ChainOptions> GetChains(Currency currency) => chains.All.Where(chain => chain.Token.Currency == currency.Code);
+
+    private ReadOnlyMemory<byte> GetPayTo(ChainOptions chain) => chain.PayoutAddress ?? wallet;
 
     private string GetUrl(ChargeRoute route) => new Uri(_url, route.Path).AbsoluteUri;
 
     private string EncodeRequest(ChainOptions chain, ulong units) =>
-        CanonicalJson.ToBase64Url(EvmCharge.CreateRequest(chain.ChainId, chain.Token.Address.Span, payTo.Span, units));
+        CanonicalJson.ToBase64Url(EvmCharge.CreateRequest(chain.ChainId, chain.Token.Address.Span, GetPayTo(chain).Span, units));
 
     private X402Requirements CreateRequirements(ChainOptions chain, ulong units) =>
-        new(chain.ChainId, units, chain.Token.Address, payTo, (ulong)options.ChallengeLifetime.TotalSeconds, chain.Token.Name, chain.Token.Version);
+        new(chain.ChainId, units, chain.Token.Address, GetPayTo(chain), (ulong)options.ChallengeLifetime.TotalSeconds, chain.Token.Name, chain.Token.Version);
 
     private static (VerifiedCharge?, PaymentProblem?) Reject(PaymentProblem problem) => (null, problem);
 }

@@ -125,7 +125,12 @@ internal sealed record IntentBook(ulong ChainId) : Book;
 /// <param name="Currency">The currency of the payment.</param>
 /// <param name="Micro">The amount, in micro-units.</param>
 /// <param name="Tool">The tool that was paid for, or null if unknown.</param>
-internal sealed record ChargeBook(PayerId Payer, ulong ChainId, string Token, Currency Currency, ulong Micro, string? Tool = null) : Book;
+internal sealed record ChargeBook(PayerId Payer, ulong ChainId, string Token, Currency Currency, ulong Micro, string? Tool = null) : Book
+{
+    /// <summary>The payout address (<c>0x…</c>), or null if the payment goes to this peer's wallet.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Receiver { get; init; }
+}
 
 /// <summary>
 /// The ledger's state for a payment authorization that this peer signed for an HTTP server. The state is kept until the payment's final outcome is known.

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for the payments that this peer receives over HTTP as EIP-3009 authorizations. An accepted authorization is recorded as income, and
+/// Creates ledger entries for the payments that this peer receives over HTTP as signed authorizations. An accepted authorization is recorded as income, and
 /// as a debt that the payer owes. On-chain settlement moves the amount to the wallet account. If settlement fails, the debt remains. If the tool that was paid
 /// for fails, the entry is reversed.
 /// </summary>
@@ -32,6 +32,19 @@ internal static class ChargePostings
         (book, evt) switch
         {
             (_, ChargeEvents.Accepted e) => PostAccepted(e),
+            (not null, ChargeEvents.Served { UnusedMicro: > 0 } e) => new Posting(
+                book with
+                {
+                    Micro = book.Micro - e.UnusedMicro,
+                },
+                Entry.Create(
+                    "unused part of the maximum",
+                    Entry.Transfer(LineKind.Charged, book.Currency, e.UnusedMicro, Account.Income, Account.Peer(book.Payer.Value))
+                )
+            )
+            {
+                Tool = book.Tool,
+            },
             (_, ChargeEvents.Served) => new Posting(book),
             (not null, ChargeEvents.Failed or ChargeEvents.Retried) => new Posting(book),
             (not null, ChargeEvents.Refunded e) => new Posting(
@@ -50,7 +63,9 @@ internal static class ChargePostings
                         LineKind.Settled,
                         book.Currency,
                         book.Micro,
-                        Account.Wallet(book.ChainId, Convert.FromHexString(book.Token)),
+                        book.Receiver is { } receiver
+                            ? Account.Address(book.ChainId, Hex.Parse(receiver))
+                            : Account.Wallet(book.ChainId, Convert.FromHexString(book.Token)),
                         Account.Peer(book.Payer.Value)
                     )
                 )
@@ -70,7 +85,10 @@ internal static class ChargePostings
                 authorization.Value.Currency,
                 authorization.Value.MicroUnits,
                 e.Tool
-            ),
+            )
+            {
+                Receiver = authorization.IsPayout ? authorization.To : null,
+            },
             Entry.Create(
                 authorization.Nonce,
                 Entry.Transfer(LineKind.Charged, authorization.Value.Currency, authorization.Value.MicroUnits, Account.Peer(payer), Account.Income)

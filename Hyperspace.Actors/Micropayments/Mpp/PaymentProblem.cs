@@ -14,6 +14,9 @@ internal sealed record PaymentProblem(string Kind, string Title, int Status, str
 
     private const string TypePrefix = "https://paymentauth.org/problems/";
 
+    /// <summary>The x402 error code that clients compare, or null to send <see cref="Detail"/> as the x402 error.</summary>
+    public string? X402Error { get; init; }
+
     /// <summary>Creates the error response for a request that has no payment.</summary>
     public static PaymentProblem Required(string detail) => new("payment-required", "Payment Required", 402, detail);
 

@@ -195,7 +195,8 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
             ? new X402Payment(url, requirements, transfer)
             : null;
 
-    private static bool TryGetUrl(JsonNode? resource, out string? url)
+    /// <summary>Reads the URL of a payment's optional <c>resource</c> member. Returns false if the member is malformed.</summary>
+    public static bool TryGetUrl(JsonNode? resource, out string? url)
     {
         url = resource is JsonObject named ? JsonObjectMembers.GetString(named, "url") : null;
         return resource is null || url is not null;

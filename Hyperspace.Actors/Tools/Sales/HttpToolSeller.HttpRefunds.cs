@@ -22,7 +22,7 @@ internal sealed partial class HttpToolSeller
     /// Marks a failed call as refunded, unless the payer has reached the refund limit. At the limit, the payer is charged for the call, and an explanation is
     /// appended to the call's error message.
     /// </summary>
-    private async Task<ToolOutcome> RefundAsync(CallKey call, string fingerprint, ToolOutcome failed)
+    private async Task<ToolOutcome> RefundAsync(CallKey call, string fingerprint, ToolOutcome failed, ulong usedMicro)
     {
         var charged = failed.Clone();
         charged.Error +=
@@ -37,6 +37,7 @@ internal sealed partial class HttpToolSeller
         )
         {
             Outcome = ToolResultCache.ToPaidOutcome(call, fingerprint, charged),
+            UsedMicro = usedMicro,
         };
         if (await AskChargesAsync(command).ConfigureAwait(false) is { Value: ChargeEnded { IsRefunded: false } })
         {

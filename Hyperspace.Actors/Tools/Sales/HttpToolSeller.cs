@@ -13,6 +13,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Sales.Batch;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Sales;
@@ -27,6 +28,7 @@ internal sealed partial class HttpToolSeller(
     ChargeVerifier verifier,
     HttpStreamSeller sessions,
     HttpBatchSeller batch,
+    UptoOffers upto,
     PayerBalanceCache funds,
     IReadOnlyActorRegistry registry,
     ToolResultCache results,
@@ -72,12 +74,13 @@ internal sealed partial class HttpToolSeller(
             request = request with { Parameters = catalog.Schemas.ConvertQuery(requestedTool?.Definition.InputSchema ?? "", query) };
         }
 
-        if (requestedTool is { Definition: { Streams: true, Price.IsZero: false } } && sessions.AcceptsCurrency(requestedTool.Definition))
+        var isMetered = requestedTool is { Definition: { Streams: true, Price.IsZero: false } };
+        if (isMetered && request.PaymentSignature is [] && sessions.AcceptsCurrency(requestedTool!.Definition))
         {
-            return await sessions.ServeAsync(requestedTool, request, cancellationToken).ConfigureAwait(false);
+            return await ServeSessionAsync(requestedTool, request, cancellationToken).ConfigureAwait(false);
         }
 
-        var (tool, unservable) = calls.Find(request.Tool, request.Parameters, streams: false);
+        var (tool, unservable) = calls.Find(request.Tool, request.Parameters, streams: isMetered);
         if (tool is null)
         {
             return requestedTool is { Definition: { Streams: false, Price.IsZero: false } } && unservable!.Code == ErrorCodes.InvalidParams
@@ -106,24 +109,16 @@ internal sealed partial class HttpToolSeller(
             );
         }
 
-        if (HttpBatchSeller.FindPayment(request) is { } batchPayment)
+        if (!isMetered && HttpBatchSeller.FindPayment(request) is { } batchPayment)
         {
             return await batch.ServeAsync(tool, request, batchPayment, cancellationToken).ConfigureAwait(false);
         }
 
-        var route = new ChargeRoute(PathPrefix + definition.Name + request.Query, definition.Price, definition.Description, ComputeDigest(request.Body.Span));
+        var route = CreateRoute(definition, request);
         var (charge, problem) = Verify(request, route);
         if (charge is null)
         {
-            var challenge = verifier.CreateChallenge(route, problem!.Detail);
-            var batchOffers = await batch.GetOffersAsync(definition.Price, cancellationToken).ConfigureAwait(false);
-            return SaleResponses.PaymentRequired(
-                problem,
-                challenge with
-                {
-                    X402 = challenge.X402 with { OtherAccepts = [.. challenge.X402.OtherAccepts, .. batchOffers] },
-                }
-            );
+            return await ChallengeAsync(problem!);
         }
 
         var call = new CallKey(charge.Authorization.PayerKey.Value, charge.Authorization.PaymentId);
@@ -151,23 +146,26 @@ internal sealed partial class HttpToolSeller(
 
         return await AcceptChargeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
         {
-            { Value.WasRefunded: true } when results.Find(call, fingerprint).Outcome is null => CreateChallengeResponse(
+            { Value.WasRefunded: true } when results.Find(call, fingerprint).Outcome is null => await ChallengeAsync(
                 PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. To pay again, answer a new payment challenge."),
                 SaleResponses.CreateRefundHeader(charge)
             ),
             { Value: { } accepted } => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
-            { Refusal: { Code: ErrorCodes.PaymentInsufficient } refusal } => CreateChallengeResponse(PaymentProblem.Insufficient(refusal.Message)),
-            { Refusal: { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal } => CreateChallengeResponse(
+            { Refusal: { Code: ErrorCodes.PaymentInsufficient } refusal } => await ChallengeAsync(PaymentProblem.Insufficient(refusal.Message)),
+            { Refusal: { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal } => await ChallengeAsync(
                 PaymentProblem.NotVerified(refusal.Message)
             ),
-            { Refusal: { Code: ErrorCodes.Conflict } refusal } when request.IdempotencyKeys.Count == 0 => CreateChallengeResponse(
+            { Refusal: { Code: ErrorCodes.Conflict } refusal } when request.IdempotencyKeys.Count == 0 => await ChallengeAsync(
                 PaymentProblem.NotVerified(refusal.Message)
             ),
             var refused => SaleResponses.Refused(refused.Refusal!),
         };
 
         async ValueTask<SaleResponse?> ValidateAsync() =>
-            charge.ExpiryProblem is { } late ? CreateChallengeResponse(late)
+            charge.ExpiryProblem is { } late ? await ChallengeAsync(late)
+            : charge.Authorization.Settler is not null
+            && await CheckPermitAsync(charge.Authorization, route, cancellationToken).ConfigureAwait(false) is { } rejected
+                ? rejected
             : await calls.PrepareAsync(tool, call.Caller, cancellationToken).ConfigureAwait(false) is { } unready
                 ? SaleResponses.Refused(unready with { Code = ErrorCodes.PeerUnreachable })
             : runs.IsFull
@@ -176,10 +174,10 @@ internal sealed partial class HttpToolSeller(
                 )
             : null;
 
-        SaleResponse CreateChallengeResponse(PaymentProblem paymentProblem, params IEnumerable<(string, string)> headers)
+        async Task<SaleResponse> ChallengeAsync(PaymentProblem paymentProblem, params IEnumerable<(string, string)> headers)
         {
-            var requestedTool = SaleResponses.PaymentRequired(paymentProblem, verifier.CreateChallenge(route, paymentProblem.Detail));
-            return requestedTool with { Headers = [.. requestedTool.Headers, .. headers] };
+            var response = await RequirePaymentAsync(route, paymentProblem, cancellationToken).ConfigureAwait(false);
+            return response with { Headers = [.. response.Headers, .. headers] };
         }
     }
 
@@ -190,7 +188,9 @@ internal sealed partial class HttpToolSeller(
         {
             ([], [], []) => (
                 null,
-                PaymentProblem.Required($"'{route.Path}' costs {route.Price}. To pay, answer one of the payment challenges in this response.")
+                PaymentProblem.Required(
+                    $"'{route.Path}' costs {(route.IsMetered ? "up to " : "")}{route.Price}. To pay, answer one of the payment challenges in this response."
+                )
             ),
             ([var credential], [], []) => verifier.VerifyMpp(credential, route),
             ([], [var payment], []) => verifier.VerifyX402(payment, route),
@@ -263,20 +263,24 @@ internal sealed partial class HttpToolSeller(
                 limit => RunBeforePaymentExpiresAsync(tool, parameters, call, charge.Authorization, limit),
                 async runOutcome =>
                 {
+                    var cost = GetCost(runOutcome);
                     var finished =
-                        runOutcome.Ok || !calls.RefundsFailedCalls ? runOutcome : await RefundAsync(call, fingerprint, runOutcome).ConfigureAwait(false);
+                        runOutcome.Ok || !calls.RefundsFailedCalls
+                            ? runOutcome
+                            : await RefundAsync(call, fingerprint, runOutcome, cost.MicroUnits).ConfigureAwait(false);
                     body = SaleResponses.SerializeBody(finished);
                     completion = finished.Refund.IsEmpty
                         ? new ChargeCommands.Served(new PayerKey(call.Caller), call.RequestId, 200, SaleResponses.ComputeHash(body))
                         {
                             Outcome = ToolResultCache.ToPaidOutcome(call, fingerprint, finished),
+                            UsedMicro = cost.MicroUnits,
                         }
                         : new ChargeCommands.Failed(new PayerKey(call.Caller), call.RequestId, finished.Error, 200, SaleResponses.ComputeHash(body))
                         {
                             PayerWasNotified = true,
                         };
                     var payer = new PayerId($"eip155:{charge.Authorization.ChainId}:{charge.Authorization.From}");
-                    return calls.ReportServed(tool, payer, charge.Authorization.Value, finished);
+                    return calls.ReportServed(tool, payer, cost, finished);
                 },
                 finished =>
                 {
@@ -289,9 +293,12 @@ internal sealed partial class HttpToolSeller(
             ?? throw new InvalidOperationException("The same payment was used for two different requests.");
         body ??= SaleResponses.SerializeBody(outcome);
         var response = outcome.Refund.IsEmpty
-            ? SaleResponses.Served(body, charge, call.RequestId, time.GetUtcNow())
+            ? SaleResponses.Served(body, charge, GetCost(outcome).MicroUnits, call.RequestId, time.GetUtcNow())
             : SaleResponses.NotCharged(body, outcome, charge);
         return response with { ResponseLease = responseBudget.Track(call.Caller, body.Length) };
+
+        Amount GetCost(ToolOutcome result) =>
+            tool.Definition.Streams ? new(MeteredCall.GetCostMicro(tool.Definition, result), tool.Definition.Price.Currency) : charge.Authorization.Value;
     }
 
     /// <summary>
@@ -313,7 +320,9 @@ internal sealed partial class HttpToolSeller(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit, end.Token);
         try
         {
-            return await calls.RunAsync(tool, parameters, call, null, linked.Token).ConfigureAwait(false);
+            return tool.Definition.Streams
+                ? await MeteredCall.RunAsync(calls, tool, parameters, call, time, linked.Token).ConfigureAwait(false)
+                : await calls.RunAsync(tool, parameters, call, null, linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (linked.IsCancellationRequested)
         {

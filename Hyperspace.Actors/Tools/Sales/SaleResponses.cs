@@ -94,11 +94,11 @@ internal static class SaleResponses
     /// Creates the HTTP response for a paid result. The response includes the receipt header of the payment protocol that was used. The payer and the payee can
     /// both use the payment's nonce to find the payment on chain.
     /// </summary>
-    public static SaleResponse Served(byte[] body, VerifiedCharge charge, string paymentId, DateTimeOffset now)
+    public static SaleResponse Served(byte[] body, VerifiedCharge charge, ulong chargedMicro, string paymentId, DateTimeOffset now)
     {
         var authorization = charge.Authorization;
         var reference = paymentId[(paymentId.LastIndexOf(':') + 1)..];
-        var settled = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), authorization.Value.MicroUnits);
+        var settled = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), chargedMicro);
         var receipt = charge.Protocol switch
         {
             PaymentProtocol.Mpp => (MppReceipt.Header, new MppReceipt(EvmCharge.Method, reference, now).ToHeader()),

@@ -157,7 +157,7 @@ internal sealed class PayShop : IAsyncDisposable
             new HttpToolSeller(
                 calls,
                 catalog,
-                new ChargeVerifier(options.Pay!, options.Chains, PayTo, key, TimeProvider.System, RandomNumberGenerator.GetBytes),
+                new ChargeVerifier(options.Pay!, Chain, PayTo, key, TimeProvider.System, RandomNumberGenerator.GetBytes),
                 new HttpStreamSeller(
                     calls,
                     new MppSessionVerifier(options.Pay!, options.Chains, PayTo, key, RandomNumberGenerator.GetBytes),
@@ -177,6 +177,7 @@ internal sealed class PayShop : IAsyncDisposable
                     NoLogger.Instance,
                     TimeProvider.System
                 ),
+                new UptoOffers(Chain, Chain, PayTo, NoLogger.Instance, TimeProvider.System),
                 funds,
                 registry,
                 outcomes,

@@ -352,6 +352,23 @@ public class ChargeStateTests
         }
     }
 
+    [Theory]
+    [InlineData(true, 300UL, 300UL)]
+    [InlineData(true, 5000UL, 1000UL)]
+    [InlineData(false, 300UL, 1000UL)]
+    public void Only_a_permit_is_charged_in_part_and_the_amount_survives_a_snapshot(bool isPermit, ulong used, ulong charged)
+    {
+        var authorization = Payer.Authorization(1, 1000, Now) with { Settler = isPermit ? Payer.Address : null, IsPayout = true };
+        var state = new ChargeState(Payer.Key).Apply(new ChargeEvents.Accepted(authorization, "a", null, Now));
+        state = state.Apply(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1), 200, "h") { UsedMicro = used }).Event!);
+        var restored = ((ChargeSnapshot)ChargeJournal.Format.FromBytes("charge-snapshot:1", ChargeJournal.Format.ToBytes(new ChargeSnapshot(state)))).State;
+        Assert.Equal(state.Payments[Id(1)], restored.Payments[Id(1)]);
+        Assert.Equal((charged, charged, charged), (state.UnsettledMicro, restored.UnsettledMicro, state.ServedMicro));
+
+        var settled = state.Apply(new ChargeEvents.Settled(Id(1), "0x1", "0"));
+        Assert.Equal((0UL, charged, 0), (settled.UnsettledMicro, settled.SettledMicro, settled.UnsettledByToken.Count));
+    }
+
     private static ChargeState Accepted(ChargeState state, int nonce, string request, string? key = null)
     {
         var decision = state.Decide(Accept(nonce, request, key), Options, Now);

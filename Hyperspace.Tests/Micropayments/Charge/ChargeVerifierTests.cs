@@ -251,7 +251,7 @@ public class ChargeVerifierTests
         }
     }
 
-    private ChargeVerifier CreateVerifier(ChallengeKey key) => new(_options, [Payer.Chain], PayTo, key, _time, RandomNumberGenerator.GetBytes);
+    private ChargeVerifier CreateVerifier(ChallengeKey key) => new(_options, new FakeChain(Payer.Chain), PayTo, key, _time, RandomNumberGenerator.GetBytes);
 
     private void AssertMppRefused(string kind, string header)
     {

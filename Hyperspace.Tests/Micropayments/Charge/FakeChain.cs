@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Tests.Micropayments.Charge;
 
 /// <summary>A chain whose responses the test controls. Real settlement is tested against anvil.</summary>
-internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader
+internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader, IEvmNodes
 {
     /// <summary>The submitted intents, by intent ID.</summary>
     public ConcurrentDictionary<string, ChainCommands.Submit> Submitted { get; } = new();
@@ -29,6 +29,8 @@ internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader
     public ChainOptions Options => options;
 
     public IChainReader? Find(ulong chainId) => chainId == options.ChainId ? this : null;
+
+    public IEvmNode? FindNode(ulong chainId) => null;
 
     public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) =>
         IsDown ? throw new IOException("down") : Task.FromResult(Balance);

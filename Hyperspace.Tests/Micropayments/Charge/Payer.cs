@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
@@ -42,7 +43,7 @@ internal sealed class Payer(string label = "payer")
         string header,
         Func<TransferAuthorization, TransferAuthorization>? change = null,
         ChainOptions? chain = null,
-        Action<System.Text.Json.Nodes.JsonObject>? alter = null,
+        Action<JsonObject>? alter = null,
         bool isFramed = false
     )
     {
@@ -93,6 +94,27 @@ internal sealed class Payer(string label = "payer")
         );
         var payment = new X402Payment(required.Url, accepted, Sign(change?.Invoke(authorization) ?? authorization));
         return (alter?.Invoke(payment) ?? payment).ToHeader();
+    }
+
+    /// <summary>Creates the JSON of a payment for an x402 <c>upto</c> option.</summary>
+    public JsonObject Upto(JsonNode offer, Func<Permit2Authorization, Permit2Authorization>? change = null, ulong chainId = 8453)
+    {
+        Assert.True(EvmText.TryParseUnits((string?)offer["amount"], out var units));
+        var deadline = (ulong)DateTimeOffset.UtcNow.AddMinutes(30).ToUnixTimeSeconds();
+        var transfer = new TransferAuthorization(Wallet.Address, Hex.Parse((string)offer["payTo"]!), units, 0, deadline, RandomNumberGenerator.GetBytes(32));
+        var permit = new Permit2Authorization(
+            transfer,
+            Hex.Parse((string)offer["asset"]!),
+            Permit2Authorization.UptoProxy,
+            Hex.Parse((string)offer["extra"]!["facilitatorAddress"]!)
+        );
+        permit = change?.Invoke(permit) ?? permit;
+        return new JsonObject
+        {
+            ["x402Version"] = 2,
+            ["accepted"] = offer.DeepClone(),
+            ["payload"] = UptoPayment.CreatePayload(permit, Wallet.SignDigest(permit.Digest(chainId))),
+        };
     }
 
     /// <summary>Creates an authorization for the charge state, which does not verify signatures.</summary>

@@ -182,6 +182,18 @@ public class PostingsTests
     }
 
     [Fact]
+    public void Used_part_of_a_permit_is_income_and_is_settled_to_the_payout_address()
+    {
+        var (books, payer) = (new Books(), new Charge.Payer());
+        var permit = payer.Authorization(1, 100, DateTimeOffset.UnixEpoch, chainId: 5) with { Settler = payer.Address, IsPayout = true };
+        books.Post("charge-0xaaaa:USDC", new ChargeEvents.Accepted(permit, "f", null, DateTimeOffset.UnixEpoch));
+        books.Post("charge-0xaaaa:USDC", new ChargeEvents.Served(permit.PaymentId, 200, "h") { UnusedMicro = 70 });
+        books.Post("charge-0xaaaa:USDC", new ChargeEvents.Settled(permit.PaymentId, "0xabc", "0"));
+        Account[] accounts = [Account.Address(5, Hex.Parse(permit.To)), Account.Peer("eip155:5:" + payer.Address), Account.Income];
+        Assert.Equal([30, 0, -30], accounts.Select(account => (int)books.Balance(account)));
+    }
+
+    [Fact]
     public void Authorization_is_owed_until_settled_and_stays_owed_if_settlement_fails()
     {
         var (books, token) = (new Books(), Enumerable.Repeat((byte)3, 20).ToArray());

@@ -1,0 +1,54 @@
+using Hyperspace.Contracts.Micropayments;
+
+namespace Hyperspace.Actors.Micropayments.Charge;
+
+/// <summary>The on-chain settlement status of a payment.</summary>
+internal enum SettlementStatus
+{
+    /// <summary>The payment is not settled yet.</summary>
+    Open,
+
+    /// <summary>The payment is settled on chain.</summary>
+    Settled,
+
+    /// <summary>The settlement transaction failed.</summary>
+    Failed,
+
+    /// <summary>The payment will never be collected, because the tool that it paid for failed or never ran.</summary>
+    Refunded,
+}
+
+/// <summary>An accepted payment authorization and its settlement status.</summary>
+/// <param name="Authorization">The signed authorization.</param>
+/// <param name="Fingerprint">The fingerprint of the request that was paid for.</param>
+/// <param name="IdempotencyKey">The client's idempotency key for the request, if any.</param>
+/// <param name="AcceptedAt">The time at which the authorization was accepted.</param>
+internal sealed record ChargePayment(ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, DateTimeOffset AcceptedAt)
+{
+    public bool IsServed { get; init; }
+
+    public int Status { get; init; }
+
+    public string BodyHash { get; init; } = "";
+
+    public SettlementStatus Settlement { get; init; }
+
+    /// <summary>The number of failed settlement attempts so far. Each attempt uses a separate transaction.</summary>
+    public int Attempt { get; init; }
+
+    /// <summary>The part of the authorized amount that is not charged. It is 0 until the request is served.</summary>
+    public ulong UnusedMicro { get; init; }
+
+    public ulong Micro => Authorization.Value.MicroUnits - UnusedMicro;
+
+    /// <summary>The ID of the current settlement attempt's transaction. It includes the payer, because two payers can use the same nonce.</summary>
+    public string IntentId => $"charge-{Authorization.ChainId}-{Authorization.From}-{Authorization.Nonce}" + (Attempt > 0 ? $"-{Attempt}" : "");
+
+    /// <summary>Creates the event that charges this payment. Only Permit2 can transfer a part of the amount, and that part cannot be zero.</summary>
+    public ChargeEvents.Served Serve(int status, string bodyHash, PaidOutcome? outcome, ulong? usedMicro) =>
+        new(Authorization.PaymentId, status, bodyHash)
+        {
+            Outcome = outcome,
+            UnusedMicro = Authorization.Settler is null ? 0 : Micro - Math.Clamp(usedMicro ?? Micro, 1, Micro),
+        };
+}

@@ -1,0 +1,123 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Contracts.Chain;
+
+namespace Hyperspace.Actors.Micropayments.Charge;
+
+/// <summary>
+/// Settles charges through the chain's facilitator, or else with the wallet's gas. Only the chain decides the outcome, and an authorization executes at most
+/// once, so a settlement is safe to repeat on either route. This type is stateless.
+/// </summary>
+internal sealed class ChargeSettler(
+    IChains? chains,
+    IEvmNodes? nodes,
+    ReadOnlyMemory<byte> wallet,
+    IReadOnlyActorRegistry registry,
+    ChargeTimeouts timeouts,
+    TimeProvider time
+)
+{
+    /// <summary>Submits a payment and waits a limited time for it to become final.</summary>
+    /// <exception cref="IOException">The payment cannot be submitted now. It stays unsettled.</exception>
+    public async Task<ChainIntentView> SettleAsync(ChargePayment payment)
+    {
+        var authorization = payment.Authorization;
+        if (chains?.Find(authorization.ChainId)?.Options is not { } chain || nodes?.FindNode(chain.ChainId) is not { } node)
+        {
+            return await SendFromWalletAsync(payment);
+        }
+
+        var reader = new ChargeChainReader(node, authorization, payment.Micro);
+        var usesFacilitator = authorization.Settler is { } settler
+            ? settler != Hex.Encode(wallet.Span)
+            : chain.FacilitatorUrl is not null
+                && (await AskChainAsync(new ChainCommands.Get(payment.IntentId)) is not { Value: { } sent } || GasFunds.IsShortage(sent.Error));
+        if (usesFacilitator)
+        {
+            var (gas, revert) = await reader.SimulateAsync();
+            if (revert is not null)
+            {
+                return await ConfirmAsync(payment, node, reader) ?? ToView(payment, ChainIntentStatus.Rejected, error: revert);
+            }
+
+            var (payload, requirements) = ChargeTransactionBuilder.CreateFacilitatorRequest(payment, chain.Token);
+            var reply = chain.FacilitatorUrl is { } url
+                ? await FacilitatorClient.SettleAsync(url, payload, requirements, default)
+                : throw new IOException($"Only the facilitator {authorization.Settler} can settle the payment. Restore its facilitatorUrl in chains.json.");
+            if (reply.MayHaveSubmitted && await PollAsync(() => reader.IsNonceUsedAsync()))
+            {
+                return await ConfirmAsync(payment, node, reader, reply.TransactionHash) ?? ToView(payment, ChainIntentStatus.Pending);
+            }
+
+            var obstacle = authorization.Settler is null
+                ? await GasFunds.CheckAsync(node, wallet, chain.ChainId, gas, await node.GetGasPriceAsync(default), default)
+                : "No other account can settle an upto payment.";
+            if (obstacle is not null)
+            {
+                throw new IOException($"{reply.Error ?? "The facilitator reported success, but the chain does not show the transaction."} {obstacle}");
+            }
+        }
+
+        // The wallet's transaction also fails if another account has submitted the same authorization first.
+        var view = await SendFromWalletAsync(payment);
+        return view.Status is ChainIntentStatus.Reverted or ChainIntentStatus.Rejected ? await ConfirmAsync(payment, node, reader) ?? view : view;
+    }
+
+    /// <summary>Returns the outcome of a payment whose nonce is used, or null if the nonce is unused.</summary>
+    private async Task<ChainIntentView?> ConfirmAsync(ChargePayment payment, IEvmNode node, ChargeChainReader reader, string? reportedHash = null)
+    {
+        if (!await reader.IsNonceUsedAsync())
+        {
+            return null;
+        }
+
+        EvmBlock? block = null;
+        if (!await PollAsync(async () => await reader.IsNonceUsedAsync(block = await node.Confirmed.GetAsync(default))))
+        {
+            return ToView(payment, ChainIntentStatus.Pending);
+        }
+
+        var since = (ulong)(payment.AcceptedAt - ChargeState.MaxStartDelay).ToUnixTimeSeconds();
+        return await reader.FindTransactionAsync(reportedHash, since, block!) is { } hash
+            ? ToView(payment, ChainIntentStatus.Confirmed, hash)
+            : ToView(payment, ChainIntentStatus.Rejected, error: "The authorization's nonce was canceled or used for another transfer.");
+    }
+
+    private async Task<bool> PollAsync(Func<Task<bool>> condition)
+    {
+        var started = time.GetTimestamp();
+        while (!await condition())
+        {
+            if (time.GetElapsedTime(started) >= timeouts.ConfirmationTimeout)
+            {
+                return false;
+            }
+
+            await Task.Delay(timeouts.CheckInterval, time);
+        }
+
+        return true;
+    }
+
+    private async Task<ChainIntentView> SendFromWalletAsync(ChargePayment payment)
+    {
+        var (to, data) = ChargeTransactionBuilder.CreateCall(payment.Authorization, payment.Micro);
+        var reply = await AskChainAsync(new ChainCommands.Submit(payment.IntentId, payment.Authorization.ChainId, to, data));
+        if (reply.Value is { Status: ChainIntentStatus.Pending })
+        {
+            reply = await AskChainAsync(new ChainCommands.Await(payment.IntentId, timeouts.ConfirmationTimeout), timeouts.ConfirmationTimeout);
+        }
+
+        return reply.Value ?? throw new IOException(reply.Refusal!.Message);
+    }
+
+    private async Task<Reply<ChainIntentView>> AskChainAsync(object command, TimeSpan wait = default) =>
+        Reply<ChainIntentView>.FromMessage(await registry.Get<ActorKeys.Chain>().Ask<object>(command, wait + timeouts.SubmitTimeout));
+
+    private static ChainIntentView ToView(ChargePayment payment, ChainIntentStatus status, string? hash = null, string? error = null) =>
+        new(payment.IntentId, payment.Authorization.ChainId, status, hash, null, null, null, error);
+}

@@ -1,0 +1,113 @@
+using Akka.Event;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Micropayments.Charge;
+
+/// <summary>
+/// Determines where this peer can settle x402 <c>upto</c> payments. A chain needs Permit2, x402's proxy and a settler, which is the facilitator or else a
+/// wallet with gas. This type is thread-safe.
+/// </summary>
+internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory<byte> wallet, ILoggingAdapter log, TimeProvider time)
+{
+    private const ulong SettlementGas = 150_000;
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1);
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ulong, Lookup> _lookups = [];
+
+    /// <summary>Returns the chains on which to offer the scheme, each with its settler's address. Only the first lookup of a chain is awaited.</summary>
+    public async Task<IReadOnlyList<(ChainOptions Chain, string Settler)>> GetAsync(Currency currency)
+    {
+        var lookups = chains.All.Where(chain => chain.Token.Currency == currency.Code).Select(GetLookup).ToList();
+        var settlers = await Task.WhenAll(lookups.Select(lookup => lookup.Current.IsCompleted ? lookup.Current : lookup.Previous)).ConfigureAwait(false);
+        return [.. lookups.Zip(settlers).Where(pair => pair.Second is not null).Select(pair => (pair.First.Chain, pair.Second!))];
+    }
+
+    /// <summary>Checks that a verified Permit2 authorization could be settled now. Returns null if it could.</summary>
+    /// <param name="authorization">The authorization.</param>
+    /// <param name="unsettledMicro">The payer's unsettled total, which the allowance must also cover.</param>
+    /// <exception cref="IOException">The chain cannot be queried.</exception>
+    public async Task<PaymentProblem?> CheckAsync(ChargeAuthorization authorization, ulong unsettledMicro)
+    {
+        // A facilitator rotates its addresses, so a client may be answering the previous offer.
+        var lookup = GetLookup(chains.Find(authorization.ChainId)!.Options);
+        if (authorization.Settler != await lookup.Previous.ConfigureAwait(false) && authorization.Settler != await lookup.Current.ConfigureAwait(false))
+        {
+            return PaymentProblem.InvalidChallenge("The permit's facilitator is not offered. Nothing was charged. Choose an option from this response.");
+        }
+
+        var (node, permit2, micro) = (nodes.FindNode(authorization.ChainId)!, Permit2Authorization.Permit2, authorization.Value.MicroUnits);
+        var query = TokenCalls.Allowance(Hex.Parse(authorization.From), permit2.Span);
+        var word = await node.CallAsync(lookup.Chain.Token.Address, query, default).ConfigureAwait(false);
+        var allowance = word.Length == 32 ? new AbiWords(word).UInt256(0) : throw new IOException("The node returned an invalid allowance.");
+        if (allowance < micro + unsettledMicro)
+        {
+            var detail =
+                $"Permit2 may spend {allowance} of the payer's token units, but this payment and the unsettled ones need {micro + unsettledMicro}. "
+                + $"Nothing was charged. Approve {Hex.Checksummed(permit2.Span)} on the token, then try again.";
+            return PaymentProblem.Insufficient(detail) with { Status = 412, X402Error = "permit2_allowance_required" };
+        }
+
+        return (await new ChargeChainReader(node, authorization, micro).SimulateAsync().ConfigureAwait(false)).Revert is null
+            ? null
+            : PaymentProblem.NotVerified(
+                $"The chain rejects this permit. Nothing was charged. Check that the wallet holds {authorization.Value}, and sign a permit with a new nonce."
+            );
+    }
+
+    private Lookup GetLookup(ChainOptions chain)
+    {
+        lock (_gate)
+        {
+            var known = _lookups.GetValueOrDefault(chain.ChainId) is { } found && ReferenceEquals(found.Chain, chain) ? found : null;
+            if (known is not null && time.GetElapsedTime(known.StartedAt) < RefreshInterval)
+            {
+                return known;
+            }
+
+            var current = Task.Run(() => FindSettlerAsync(chain));
+            return _lookups[chain.ChainId] = new Lookup(chain, current, known?.Current ?? WaitBrieflyAsync(current), time.GetTimestamp());
+        }
+    }
+
+    // A slow node or facilitator must not delay the offers of the other schemes.
+    private async Task<string?> WaitBrieflyAsync(Task<string?> lookup) =>
+        await Task.WhenAny(lookup, Task.Delay(ChannelLimits.OfferTimeout, time)).ConfigureAwait(false) == lookup ? await lookup.ConfigureAwait(false) : null;
+
+    private async Task<string?> FindSettlerAsync(ChainOptions chain)
+    {
+        try
+        {
+            if (nodes.FindNode(chain.ChainId) is not { } node || !await Permit2Calls.AreDeployedAsync(node, chain.ChainId, default))
+            {
+                return null;
+            }
+
+            if (
+                chain.FacilitatorUrl is { } url
+                && (await FacilitatorClient.GetSupportedAsync(url, UptoPayment.Scheme, chain.ChainId, default)).Extra is { } extra
+                && EvmText.TryParseBytes(JsonObjectMembers.GetString(extra, "facilitatorAddress"), Secp256k1.AddressSize, out var facilitator)
+            )
+            {
+                return Hex.Encode(facilitator);
+            }
+
+            var shortage = await GasFunds.CheckAsync(node, wallet, chain.ChainId, SettlementGas, await node.GetGasPriceAsync(default), default);
+            return shortage is null ? Hex.Encode(wallet.Span) : null;
+        }
+        catch (IOException e)
+        {
+            log.Warning("The upto scheme is not offered on chain {0} until the chain can be read: {1}", chain.ChainId, e.Message);
+            return null;
+        }
+    }
+
+    /// <summary>The two latest searches for a chain's settler. A result is null if the scheme cannot be offered.</summary>
+    private sealed record Lookup(ChainOptions Chain, Task<string?> Current, Task<string?> Previous, long StartedAt);
+}

@@ -1,0 +1,91 @@
+using System.Globalization;
+using System.Numerics;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Mpp;
+using static Hyperspace.Actors.Micropayments.Mpp.JsonObjectMembers;
+
+namespace Hyperspace.Actors.Micropayments.X402;
+
+/// <summary>An x402 <c>upto</c> payment, which permits one transfer of at most an amount. Parsing verifies no signature.</summary>
+/// <param name="Url">The URL of the resource that is paid for, or null if the client omitted it.</param>
+/// <param name="Network">The CAIP-2 identifier of the chain.</param>
+/// <param name="Permit">The signed message.</param>
+/// <param name="Signature">The 65-byte signature.</param>
+internal sealed record UptoPayment(string? Url, string Network, Permit2Authorization Permit, ReadOnlyMemory<byte> Signature)
+{
+    /// <summary>The x402 scheme name.</summary>
+    public const string Scheme = "upto";
+
+    private const int NonceSize = 32;
+    private const int MaxNonceDigits = 78;
+
+    /// <summary>Converts an <c>exact</c> payment option to the <c>upto</c> option with the same amount and recipient.</summary>
+    public static JsonObject CreateRequirements(X402Requirements exact, string settler)
+    {
+        var json = exact.ToJson();
+        json["scheme"] = Scheme;
+        json["extra"]!["assetTransferMethod"] = "permit2";
+        json["extra"]!["facilitatorAddress"] = settler;
+        return json;
+    }
+
+    /// <summary>Parses a <c>PAYMENT-SIGNATURE</c> header. Returns null if the payment is malformed or has another scheme.</summary>
+    public static UptoPayment? Read(string header) =>
+        X402Headers.Read(header) is { } json
+        && json["accepted"] is JsonObject accepted
+        && GetString(accepted, "scheme") == Scheme
+        && GetString(accepted, "network") is { } network
+        && X402Payment.TryGetUrl(json["resource"], out var url)
+        && json["payload"] is JsonObject payload
+        && EvmText.TryParseBytes(GetString(payload, "signature"), Secp256k1.SignatureSize, out var signature)
+        && payload["permit2Authorization"] is JsonObject permit
+        && permit["permitted"] is JsonObject permitted
+        && permit["witness"] is JsonObject witness
+        && GetAddress(permit, "from") is { } owner
+        && GetAddress(permit, "spender") is { } spender
+        && GetAddress(permitted, "token") is { } token
+        && GetAddress(witness, "to") is { } to
+        && GetAddress(witness, "facilitator") is { } settler
+        && ReadNonce(GetString(permit, "nonce")) is { } nonce
+        && EvmText.TryParseUnits(GetString(permitted, "amount"), out var amount)
+        && EvmText.TryParseSeconds(GetString(witness, "validAfter"), out var validAfter)
+        && EvmText.TryParseSeconds(GetString(permit, "deadline"), out var deadline)
+            ? new(url, network, new(new(owner, to, amount, validAfter, deadline, nonce), token, spender, settler), signature)
+            : null;
+
+    /// <summary>Creates the <c>payload</c> member of a payment.</summary>
+    public static JsonObject CreatePayload(Permit2Authorization permit, ReadOnlySpan<byte> signature) =>
+        new()
+        {
+            ["signature"] = Hex.Encode(signature),
+            ["permit2Authorization"] = new JsonObject
+            {
+                ["from"] = Hex.Encode(permit.Transfer.From.Span),
+                ["permitted"] = new JsonObject { ["token"] = Hex.Encode(permit.Token.Span), ["amount"] = Format(permit.Transfer.Value) },
+                ["spender"] = Hex.Encode(permit.Spender.Span),
+                ["nonce"] = Format(permit.Nonce),
+                ["deadline"] = Format(permit.Transfer.ValidBefore),
+                ["witness"] = new JsonObject
+                {
+                    ["to"] = Hex.Encode(permit.Transfer.To.Span),
+                    ["facilitator"] = Hex.Encode(permit.Settler.Span),
+                    ["validAfter"] = Format(permit.Transfer.ValidAfter),
+                },
+            },
+        };
+
+    private static string Format(BigInteger number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private static byte[]? GetAddress(JsonObject json, string name) =>
+        EvmText.TryParseBytes(GetString(json, name), Secp256k1.AddressSize, out var address) ? address : null;
+
+    // The specification shows a hex nonce, and @x402/evm sends a decimal one.
+    private static byte[]? ReadNonce(string? text) =>
+        EvmText.TryParseBytes(text, NonceSize, out var nonce) ? nonce
+        : text is { Length: > 0 and <= MaxNonceDigits }
+        && text.All(char.IsAsciiDigit)
+        && BigInteger.Parse(text, CultureInfo.InvariantCulture).ToByteArray(isUnsigned: true, isBigEndian: true) is { Length: <= NonceSize } bytes
+            ? [.. new byte[NonceSize - bytes.Length], .. bytes]
+        : null;
+}
