@@ -57,6 +57,10 @@ internal static class ChainQueries
         {
             var request = next.TransactionRequest;
             var gas = await node.EstimateGasAsync(wallet, request.To, request.Data, cancellationToken);
+            if (GasFunds.CheckLimit(request.Data, gas) is { } excessive)
+            {
+                return new GasEstimate(next.Id, null, Revert: excessive);
+            }
 
             // A signed transaction holds its nonce and has its fee raised while it waits, so nothing is signed until the wallet can pay.
             return await GasFunds.CheckAsync(node, wallet, request.ChainId, gas, price, cancellationToken) is { } shortage

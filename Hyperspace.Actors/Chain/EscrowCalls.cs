@@ -8,6 +8,9 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal static class EscrowCalls
 {
+    /// <summary>The signature of the <c>batch-settlement</c> escrow's deposit function.</summary>
+    public const string BatchDepositSignature = "deposit((address,address,address,address,address,uint40,bytes32),uint128,address,bytes)";
+
     /// <summary>The signature of the function that <see cref="Settle"/> calls.</summary>
     public const string SettleSignature = "settle(bytes32,uint128,bytes)";
 

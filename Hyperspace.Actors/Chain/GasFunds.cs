@@ -8,6 +8,19 @@ internal static class GasFunds
 {
     private const string Shortage = "The wallet has too little ETH for gas";
 
+    private static readonly byte[][] AuthorizationSelectors =
+    [
+        Abi.GetSelector(TokenCalls.AuthorizedTransferSignature),
+        Abi.GetSelector(Permit2Calls.SettleSignature),
+        Abi.GetSelector(EscrowCalls.BatchDepositSignature),
+    ];
+
+    /// <summary>Returns the reason to reject a call that exceeds <see cref="ChainLimits.MaxAuthorizationGas"/>, or null if the call may be sent.</summary>
+    public static string? CheckLimit(ReadOnlyMemory<byte> data, ulong gas) =>
+        gas > ChainLimits.MaxAuthorizationGas && AuthorizationSelectors.Any(selector => data.Span.StartsWith(selector))
+            ? $"The payer's authorization needs {gas} gas (maximum {ChainLimits.MaxAuthorizationGas})."
+            : null;
+
     /// <summary>Returns the highest fee per gas that a new transaction would offer, in wei.</summary>
     public static BigInteger GetMaxFee(GasPrice price) => (2 * price.BaseFee) + price.PriorityFee;
 

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -194,6 +195,23 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         // An unrelated transfer of the same amount proves nothing.
         await shop.Chain.SendAsync(payer.Wallet, Token, TokenCalls.Transfer(Payout, Price));
         Assert.Equal(transferred == Price ? (Price, 0UL) : (0UL, Price), await SettleAsync(payer));
+    }
+
+    [SkippableTheory]
+    [InlineData(TokenCalls.AuthorizedTransferSignature)]
+    [InlineData(Permit2Calls.SettleSignature)]
+    [InlineData(EscrowCalls.BatchDepositSignature)]
+    public async Task Authorization_that_burns_gas_is_not_sent(string function)
+    {
+        // The code stores a word at a memory offset of 1 MiB, which costs about 2.2 million gas.
+        await shop.CreateBuyerAsync("burning");
+        await shop.Chain.CallRpcAsync("anvil_setCode", Hex.Encode(Other), "0x6000621000005200");
+        await shop.Chain.FundAsync(shop.Wallet, 0);
+        var (chain, selector) = (shop.Registry.Get<ActorKeys.Chain>(), Hex.Encode(Abi.GetSelector(function)));
+        await chain.Ask<ChainIntentView>(new ChainCommands.Submit(selector, 8453, Hex.Encode(Other), selector), HangGuard.Timeout);
+        var intent = await chain.Ask<ChainIntentView>(new ChainCommands.Await(selector, HangGuard.Timeout), HangGuard.Timeout);
+        Assert.Equal(ChainIntentStatus.Rejected, intent.Status);
+        Assert.Contains("maximum 1000000", intent.Error, StringComparison.Ordinal);
     }
 
     private static string GetKey(string label) => Hex.Encode(Keccak256.Hash(Encoding.UTF8.GetBytes(label)));

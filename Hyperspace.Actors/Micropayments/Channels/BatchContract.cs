@@ -31,13 +31,7 @@ internal static class BatchContract
         {
             var authorization = Tuple(Number(deposit.ValidAfter), Number(deposit.ValidBefore), Fixed(deposit.Salt.Span), Bytes(deposit.Signature.Span));
             encoded.Add(
-                Call(
-                    $"deposit({Config},uint128,address,bytes)",
-                    ToConfig(calls.Terms),
-                    Number(deposit.AmountMicro),
-                    Fixed(Collector.Span),
-                    Bytes(authorization.Encoded)
-                )
+                Call(EscrowCalls.BatchDepositSignature, ToConfig(calls.Terms), Number(deposit.AmountMicro), Fixed(Collector.Span), Bytes(authorization.Encoded))
             );
         }
 
