@@ -48,6 +48,10 @@ internal sealed class BatchBuyer
         return BatchFacilitator.ToPayload(new BatchCalls { Terms = Terms, Deposit = deposit }, _signer.SignVoucher(Terms, cumulative));
     }
 
+    /// <summary>Encodes a deposit that reaches the escrow without the seller. Each <paramref name="number"/> gives a different nonce.</summary>
+    public byte[] EncodeDeposit(ulong amount, ulong number) =>
+        BatchContract.Encode(new BatchCalls { Terms = Terms, Deposit = _signer.SignDeposit(Terms, number, number + amount, uint.MaxValue) });
+
     public JsonObject Voucher(ulong cumulative)
     {
         var payload = Deposit(1, cumulative);

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Tools.Sales.Batch;
 using Hyperspace.Contracts.Micropayments;
 using static Hyperspace.Tests.Interop.BatchShop;
 
@@ -245,6 +246,27 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal("refund_no_balance", (await shop.SendAsync(buyer.Refund(2 * Price))).Summary);
         Assert.Equal(Mismatch, (await shop.SendAsync(buyer.Voucher(3 * Price))).Summary);
         Assert.Equal(Funds - (2 * Price), await shop.Chain.TokensOfAsync(buyer.Terms.Payer.Memory));
+    }
+
+    [ThoroughFact]
+    public async Task Deposits_that_bypass_the_seller_buy_only_a_limited_number_of_refunds()
+    {
+        var (buyer, runs) = (await shop.CreateBuyerAsync("bypassing"), shop.Runs);
+        var relayer = await shop.Chain.WalletAsync("relayer");
+        await DepositAsync(Price, 0);
+        Assert.Equal("channel_not_found", (await shop.SendAsync(buyer.Refund(0))).Summary);
+        Assert.Equal(("channel_not_found", runs), ((await shop.SendAsync(buyer.Voucher(Price), "fail")).Summary, shop.Runs));
+
+        await DepositAsync(Deposit, 0);
+        for (var n = 0UL; n < BatchLimits.TransactionsPerPayerAndDay; n++)
+        {
+            Assert.Equal("0", (await shop.SendAsync(buyer.Refund(0))).Summary);
+            await DepositAsync(1, n);
+        }
+
+        Assert.Equal("refund_amount_invalid", (await shop.SendAsync(buyer.Refund(0))).Summary);
+
+        Task DepositAsync(ulong amount, ulong number) => shop.Chain.SendAsync(relayer, BatchContract.Address, buyer.EncodeDeposit(amount, number));
     }
 
     [SkippableFact]

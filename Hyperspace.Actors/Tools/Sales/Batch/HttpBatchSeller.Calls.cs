@@ -49,7 +49,7 @@ internal sealed partial class HttpBatchSeller
             || payment.Deposit is not null
             || payment.Voucher.CumulativeMicro > known.Value.Deposit.MicroUnits
             || _unchargeable.ContainsKey(payment.ChannelId);
-        var current = mustRead ? await ReadChannelAsync(sale).ConfigureAwait(false) : known;
+        var current = mustRead ? await AdmitChannelAsync(sale, known).ConfigureAwait(false) : known;
         if (current.Value is not { } channel)
         {
             return RefuseChannel(sale, current.Refusal!);
@@ -161,6 +161,7 @@ internal sealed partial class HttpBatchSeller
 
         calls.ReportServed(sale.Tool, payer, price, outcome);
         _sponsored.RecordSale(payer.Value, price.MicroUnits);
+        _fullRefunds.RecordSale(payer.Value, price.MicroUnits);
         return Served(outcome, [sale.CreateReceipt(channel with { Spent = accepted.Spent }, price.MicroUnits, deposit)]);
     }
 

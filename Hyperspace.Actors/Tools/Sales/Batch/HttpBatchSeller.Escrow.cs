@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Akka.Event;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
@@ -17,6 +18,33 @@ internal sealed partial class HttpBatchSeller
 {
     private readonly SponsoredTransactions _sponsored = new(time);
 
+    // Full refunds have their own limits, so that a deposit that used up the other limits can still be refunded.
+    private readonly SponsoredTransactions _fullRefunds = new(time);
+
+    /// <summary>
+    /// Reads a channel that may be new. A client can fund a channel without this peer. Each channel brings free failed calls and a refund at this peer's
+    /// expense, so such a deposit has the same minimum and counts like any other.
+    /// </summary>
+    private async Task<Reply<PayeeChannelView>> AdmitChannelAsync(BatchSale sale, Reply<PayeeChannelView> known)
+    {
+        if (known.Refusal?.Code != ErrorCodes.ChannelNotFound)
+        {
+            return known.IsRefused ? known : await ReadChannelAsync(sale).ConfigureAwait(false);
+        }
+
+        var (state, refusal) = await ReadEscrowAsync(sale).ConfigureAwait(false);
+        return refusal is not null ? refusal
+            : IsEmpty(state) ? DescribeEmpty(sale, state)
+            : state!.Deposit < BatchLimits.MinDepositMicro
+                ? new Refusal(
+                    ErrorCodes.ChannelRefused,
+                    $"The channel's deposit is below the minimum of {new Amount(BatchLimits.MinDepositMicro, sale.Offer.Price.Currency)}. "
+                        + "Nothing was charged. Add to the deposit on chain, or use another salt."
+                )
+            : !_sponsored.TryAcquire(sale.Payment.PayerId.Value) ? new Refusal(ErrorCodes.RateLimited, DescribeLimit("pay with the exact scheme"))
+            : await ReadChannelAsync(sale).ConfigureAwait(false);
+    }
+
     /// <summary>Reads a channel's current state from the chain. A channel without funds is described, but not opened.</summary>
     private async Task<Reply<PayeeChannelView>> ReadChannelAsync(BatchSale sale)
     {
@@ -28,13 +56,22 @@ internal sealed partial class HttpBatchSeller
             return opened;
         }
 
-        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, time);
-        var (state, refusal) = await sale.Escrow.ReadAsync(new EscrowTarget(payment.ChannelId, payment.Terms), deadline.Token).ConfigureAwait(false);
-        if (refusal is not null || (state is not null && (state.Deposit > state.Settled || state.CloseRequestedAt > 0 || state.Settled > Amount.MaxMicroUnits)))
-        {
-            return refusal ?? opened.Refusal;
-        }
+        var (state, refusal) = await ReadEscrowAsync(sale).ConfigureAwait(false);
+        return refusal is null && IsEmpty(state) ? DescribeEmpty(sale, state) : refusal ?? opened.Refusal;
+    }
 
+    private async Task<(EscrowChannel? State, Refusal? Refusal)> ReadEscrowAsync(BatchSale sale)
+    {
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, time);
+        return await sale.Escrow.ReadAsync(new EscrowTarget(sale.Payment.ChannelId, sale.Payment.Terms), deadline.Token).ConfigureAwait(false);
+    }
+
+    private static bool IsEmpty(EscrowChannel? state) =>
+        state is null || (state.Deposit <= state.Settled && state.CloseRequestedAt == 0 && state.Settled <= Amount.MaxMicroUnits);
+
+    private static PayeeChannelView DescribeEmpty(BatchSale sale, EscrowChannel? state)
+    {
+        var payment = sale.Payment;
         var (claimed, zero) = (new Amount((ulong)(state?.Settled ?? 0), sale.Offer.Price.Currency), Amount.Zero(sale.Offer.Price.Currency));
         return new PayeeChannelView(payment.ChannelId, payment.PayerId, Open: true, claimed, claimed, claimed, 0, RequestPaid: false, zero)
         {
@@ -137,7 +174,8 @@ internal sealed partial class HttpBatchSeller
 
     private async Task<SaleResponse> RefundAsync(BatchSale sale)
     {
-        var (payment, read) = (sale.Payment, await ReadChannelAsync(sale).ConfigureAwait(false));
+        var known = await GetOwnChannelAsync(sale, new PayeeChannelCommands.Get(sale.Payment.ChannelId, null)).ConfigureAwait(false);
+        var (payment, read) = (sale.Payment, await AdmitChannelAsync(sale, known).ConfigureAwait(false));
         if (read.Value is not { } before)
         {
             return RefuseChannel(sale, read.Refusal!);
@@ -153,11 +191,11 @@ internal sealed partial class HttpBatchSeller
             return await CorrectAsync(sale, before).ConfigureAwait(false);
         }
 
-        // A full refund needs no limit, because each one requires a deposit.
+        // A full refund needs a limit too, because the client can refill the channel with one micro-unit through any facilitator.
         var isPartial = payment.RefundMicro < before.Deposit.MicroUnits - before.Spent.MicroUnits;
-        if (isPartial && !_sponsored.TryAcquire(payment.PayerId.Value))
+        if (!(isPartial ? _sponsored : _fullRefunds).TryAcquire(payment.PayerId.Value))
         {
-            return sale.Reject(new("refund_amount_invalid", DescribeLimit("request a full refund")));
+            return sale.Reject(new("refund_amount_invalid", DescribeLimit(isPartial ? "request a full refund" : "withdraw from the escrow")));
         }
 
         var close = new PayeeChannelCommands.Close(payment.ChannelId, payment.PayerId, payment.Voucher) { RefundMicro = payment.RefundMicro };
@@ -185,6 +223,6 @@ internal sealed partial class HttpBatchSeller
     }
 
     private static string DescribeLimit(string alternative) =>
-        $"This peer has reached its daily limit of deposits and partial refunds ({BatchLimits.TransactionsPerPayerAndDay} per payer, "
+        $"This peer has reached its daily limit of deposits or refunds ({BatchLimits.TransactionsPerPayerAndDay} per payer, "
         + $"{BatchLimits.TransactionsPerDay} in total). No tokens moved. Try again after midnight UTC, or {alternative}.";
 }
