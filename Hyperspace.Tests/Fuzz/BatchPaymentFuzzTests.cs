@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.X402;
-using Hyperspace.Actors.Tools.Sales.Batch;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Fuzz.Engine;

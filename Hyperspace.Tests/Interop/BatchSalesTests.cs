@@ -7,7 +7,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Tools.Sales.Batch;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Micropayments;
 using static Hyperspace.Tests.Interop.BatchShop;
 

@@ -16,7 +16,6 @@ using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
-using Hyperspace.Actors.Tools.Sales.Batch;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;

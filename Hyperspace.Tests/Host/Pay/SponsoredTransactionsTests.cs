@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Tools.Sales.Batch;
+using Hyperspace.Actors.Tools.Sales;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Host.Pay;

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
 /// Limits the transactions that clients can make this peer pay for. Without a limit, a client could drain the peer's gas by depositing and requesting refunds

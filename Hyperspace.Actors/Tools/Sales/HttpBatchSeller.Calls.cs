@@ -12,7 +12,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <content>Runs and charges calls. Every method requires the channel's lock.</content>
 internal sealed partial class HttpBatchSeller

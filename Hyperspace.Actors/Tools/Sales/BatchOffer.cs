@@ -8,7 +8,7 @@ using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>A tool's <c>batch-settlement</c> payment option on one chain, with the checks that need no channel state. This type does no I/O.</summary>
 /// <param name="Chain">The chain.</param>

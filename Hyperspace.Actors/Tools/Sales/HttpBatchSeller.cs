@@ -15,7 +15,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
 /// Serves priced tools to x402 <c>batch-settlement</c> clients. The payee's channel actor holds all channel state. Requests on a channel run one at a time, and

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>The limits on x402 <c>batch-settlement</c> clients. This peer or its facilitator pays the gas for a client's deposits and refunds.</summary>
 internal static class BatchLimits

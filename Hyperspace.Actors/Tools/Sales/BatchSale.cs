@@ -9,7 +9,7 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>A request with a <c>batch-settlement</c> payment, and the x402 responses to it.</summary>
 /// <param name="Tool">The requested tool.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>The reason that a <c>batch-settlement</c> payment was rejected.</summary>
 /// <param name="Reason">The error code from the x402 specification, without the scheme's prefix.</param>

@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Micropayments;
 
-namespace Hyperspace.Actors.Tools.Sales.Batch;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>Runs the requests on each channel one at a time, in order of arrival. Only busy channels use memory. This type is thread-safe.</summary>
 internal sealed class ChannelLocks
