@@ -120,6 +120,7 @@ public static class ClusterMemberExtensions
                 typeof(ActorKeys.Channels),
                 typeof(ActorKeys.Quotas),
                 typeof(ActorKeys.Chain),
+                typeof(ActorKeys.TokenTransfers),
                 typeof(ActorKeys.Fetches),
                 typeof(ActorKeys.Tasks)
             );

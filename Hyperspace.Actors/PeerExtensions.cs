@@ -16,6 +16,7 @@ using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Reputation;
@@ -97,6 +98,7 @@ public static class PeerExtensions
                 .WithChains()
                 .WithMicropayments()
                 .WithChannelsOnChain(options)
+                .WithTokenTransfers()
                 .WithCharges(options)
                 .WithFetch()
                 .WithLedger()

@@ -176,6 +176,12 @@ public static class RpcMethods
     /// <summary>Delivers the caller's settlement with the callee. Unary: <c>Envelope</c> that contains a <c>Settlement</c> → empty.</summary>
     public const string SettlementPut = "settlement.put";
 
+    /// <summary>Returns the caller's net debt and the addresses at which it can be paid. Unary: <c>DebtQuery</c> → <c>DebtQuote</c>.</summary>
+    public const string DebtQuote = "debt.quote";
+
+    /// <summary>Reports a transfer that paid a debt. Unary: <c>DebtNotice</c> → <c>DebtNoticeReply</c>.</summary>
+    public const string DebtPaid = "debt.paid";
+
     /// <summary>
     /// Returns the complete version of a run (trajectory) that was published in truncated form. Unary: <c>TrajectoryBodyRequest</c> →
     /// <c>TrajectoryBodyReply</c>.

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
@@ -31,6 +32,7 @@ public static class MicropaymentsStores
                 ("ledger", () => LedgerJournal.Format),
                 ("micropayments", () => ChannelJournal.Format),
                 ("quotas", () => QuotaState.Format),
+                ("wallet", () => TokenTransferState.Format),
             ],
             GetRetentionRules = GetRetentionRules,
         };
@@ -55,6 +57,10 @@ public static class MicropaymentsStores
                 Apply = (key, snapshot, evt) => new ChargeSnapshot((((ChargeSnapshot?)snapshot)?.State ?? new ChargeState(new PayerKey(key))).Apply(evt)),
             },
             new(Journals.Payments, "charged-payers") { Apply = (_, payers, evt) => ((ChargedPayersState?)payers ?? new([])).Apply(evt) },
+            new(Journals.Payments, TokenTransferActor.Id)
+            {
+                Apply = (_, state, evt) => ((TokenTransferState?)state ?? TokenTransferState.Empty).Apply((TokenTransfer)evt),
+            },
         ];
 
     // An upper bound: every event but a delivery may add a request.

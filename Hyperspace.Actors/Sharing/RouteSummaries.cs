@@ -34,6 +34,8 @@ internal static class RouteSummaries
             RpcMethods.ToolStreamPay or RpcMethods.ChannelVoucher => new(SharedKinds.Payment, "Vouchers"),
             RpcMethods.ChannelOpen or RpcMethods.ChannelTopUp => new(SharedKinds.Payment, "Channel deposits"),
             RpcMethods.SettlementPut => new(SharedKinds.Payment, "Settlement: the net amounts between this peer and the recipient"),
+            RpcMethods.DebtQuote => new(SharedKinds.Payment, "Request for the address at which a debt can be paid"),
+            RpcMethods.DebtPaid => new(SharedKinds.Payment, "The transaction that paid a debt to the recipient"),
             RpcMethods.ChannelClose => new(SharedKinds.Payment, "Request to close a channel"),
             RpcMethods.EscrowRelay => new(SharedKinds.Payment, "Signed escrow transactions for the recipient to send"),
             RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),

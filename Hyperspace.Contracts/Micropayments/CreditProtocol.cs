@@ -37,8 +37,23 @@ public static class CreditCommands
     /// A unique reference, like that of a bank transfer. Payments with the same reference are counted once. If null, every command is counted.
     /// </param>
     /// <param name="Memo">A description of the payment, with at most 256 characters.</param>
-    public sealed record RecordPayment(string Counterparty, Amount Amount, bool IsReceived, string? Reference = null, string? Memo = null);
+    /// <param name="OnChain">The verified token transfer, or null if the owner recorded the payment manually.</param>
+    public sealed record RecordPayment(
+        string Counterparty,
+        Amount Amount,
+        bool IsReceived,
+        string? Reference = null,
+        string? Memo = null,
+        OnChainPayment? OnChain = null
+    );
 }
+
+/// <summary>The token transfer that paid a debt. Addresses and hashes are <c>0x</c> followed by hex digits.</summary>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Token">The token's address.</param>
+/// <param name="TransactionHash">The hash of the transaction.</param>
+/// <param name="Payout">This peer's payout address if it received the tokens, or null if the wallet sent or received them.</param>
+public sealed record OnChainPayment(ulong ChainId, string Token, string TransactionHash, string? Payout = null);
 
 /// <summary>A payer's credit limit and available credit, in micro-units.</summary>
 /// <param name="LimitMicro">The maximum net amount that the payer may owe.</param>

@@ -1,53 +1,77 @@
+using Hyperspace.Contracts.Money;
+
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>Commands for the actor that sends tokens from this peer's wallet.</summary>
 public static class TokenTransferCommands
 {
     /// <summary>
-    /// Transfers a chain's token to an address, at most once per ID. The transfer is persisted first and continues after a restart. Replies with
-    /// <see cref="TokenTransferView"/> when the transfer is final or <see cref="Wait"/> has passed. A repeated command returns the same transfer. Replies with
-    /// a <see cref="Refusal"/> if the transfer cannot start, for example with PAYMENT_INSUFFICIENT if the wallet has too few tokens, or no gas and no
-    /// facilitator. Except after TIMEOUT and JOURNAL_FAILED, a refused command has no effect and leaves its ID unused.
+    /// Starts a transfer, at most once per ID. Replies with <see cref="TokenTransferView"/> once the transfer is persisted. A repeated command returns the same
+    /// transfer. Replies with a <see cref="Refusal"/> if the transfer cannot start.
     /// </summary>
-    /// <param name="Id">The caller's ID for the transfer, with 1 to 128 characters. To retry a failed transfer, use a new ID.</param>
-    /// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
-    /// <param name="To">The recipient: <c>0x</c> followed by 40 hex digits.</param>
-    /// <param name="AmountMicro">The amount, in micro-units.</param>
-    /// <param name="Memo">The description of the ledger entry.</param>
-    public sealed record Send(string Id, ulong ChainId, string To, ulong AmountMicro, string Memo)
-    {
-        /// <summary>The maximum time to wait for the result. The transfer continues afterwards.</summary>
-        public TimeSpan Wait { get; init; }
-    }
+    /// <param name="Order">The transfer to make.</param>
+    /// <param name="Approval">The wallet key's signature of the order (<c>0x…</c>). It exempts the transfer from the daily limit.</param>
+    public sealed record Send(TransferOrder Order, string Approval);
+
+    /// <summary>
+    /// Forwards earnings to the payout address, like <see cref="Send"/> but without an approval. No API method may send this command. The refusal
+    /// ALREADY_SERVED means that the chain has executed a transfer with this ID, which the journal no longer has.
+    /// </summary>
+    public sealed record Forward(TransferOrder Order);
+
+    /// <summary>Lists the retained transfers, or only the transfer with an ID. Replies with <see cref="TokenTransferList"/>.</summary>
+    public sealed record List(string? Id = null);
+
+    /// <summary>
+    /// Gets this peer's net debts to one peer, or to all circle members and trusted peers, and asks each creditor how it can be paid. Also retries unfinished
+    /// transfers immediately. Replies with <see cref="DebtList"/> or a <see cref="Refusal"/>.
+    /// </summary>
+    public sealed record GetDebts(string? Creditor = null);
 }
 
-/// <summary>The status of a token transfer.</summary>
+/// <summary>The owner's instruction to transfer a chain's token.</summary>
+/// <param name="Id">The ID of the transfer. To retry a failed transfer, use a new ID.</param>
+/// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
+/// <param name="To">The recipient's address, with an EIP-55 checksum.</param>
+/// <param name="AmountMicro">The amount, in micro-units.</param>
+/// <param name="Creditor">The ID of the peer to which the transfer pays a debt, or null for a plain transfer.</param>
+public sealed record TransferOrder(string Id, ulong ChainId, string To, ulong AmountMicro, string? Creditor = null);
+
+/// <summary>The status of a token transfer. The numeric values are persisted.</summary>
 public enum TokenTransferStatus
 {
     /// <summary>The transfer can still take effect. This status never indicates a failure, no matter how long it lasts.</summary>
-    Pending,
+    Pending = 0,
 
     /// <summary>The tokens were transferred, and the transaction has the required number of confirmations.</summary>
-    Confirmed,
+    Confirmed = 1,
 
     /// <summary>No tokens were transferred, and the transfer can never take effect.</summary>
-    Failed,
+    Failed = 2,
+
+    /// <summary>The transfer is confirmed, and the creditor has recorded it.</summary>
+    Acknowledged = 3,
 }
 
 /// <summary>The state of a token transfer.</summary>
-/// <param name="Id">The transfer ID.</param>
-/// <param name="ChainId">The EIP-155 chain ID.</param>
-/// <param name="To">The recipient's address, with an EIP-55 checksum.</param>
+/// <param name="Order">The instruction that started the transfer.</param>
 /// <param name="Amount">The amount.</param>
 /// <param name="Status">The status of the transfer.</param>
 /// <param name="TransactionHash">The hash (<c>0x…</c>) of the transaction that executed the transfer, or null if it is not confirmed.</param>
-/// <param name="Error">The reason that the transfer failed. For a pending transfer, the reason for the delay.</param>
-public sealed record TokenTransferView(
-    string Id,
-    ulong ChainId,
-    string To,
-    Money.Amount Amount,
-    TokenTransferStatus Status,
-    string? TransactionHash,
-    string? Error
-);
+/// <param name="Error">The reason that the transfer failed or is delayed.</param>
+public sealed record TokenTransferView(TransferOrder Order, Amount Amount, TokenTransferStatus Status, string? TransactionHash, string? Error);
+
+/// <summary>Token transfers, oldest first.</summary>
+public sealed record TokenTransferList(IReadOnlyList<TokenTransferView> Transfers);
+
+/// <summary>This peer's net debt to another peer, in one currency.</summary>
+/// <param name="Creditor">The creditor's peer ID.</param>
+/// <param name="Owed">The net debt according to this peer.</param>
+/// <param name="Payable">The lower of the two peers' figures, or zero if there is a problem.</param>
+/// <param name="ChainId">The EIP-155 ID of the chain on which the debt can be paid, or null if there is a problem.</param>
+/// <param name="To">The creditor's address with an EIP-55 checksum, or null if there is a problem.</param>
+/// <param name="Problem">The reason that the debt cannot be paid now.</param>
+public sealed record DebtView(string Creditor, Amount Owed, Amount Payable, ulong? ChainId, string? To, string? Problem);
+
+/// <summary>This peer's net debts.</summary>
+public sealed record DebtList(IReadOnlyList<DebtView> Debts);

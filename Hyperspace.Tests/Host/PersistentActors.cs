@@ -6,6 +6,7 @@ using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Actors.Retention;
 using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Circles;
@@ -53,6 +54,10 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["an insight"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Reflect("insights", null, [$"Insight number {n} is this one."])),
             ["a context"] = _ => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.GetContext("contexts", null, 3)),
             ["a transfer"] = _ => AskAsync<ActorKeys.Transfers>(new TransferCommands.Begin(_moving, options.Chains[1].ChainId)),
+            ["a token transfer"] = n =>
+                AskAsync<ActorKeys.TokenTransfers>(
+                    new TokenTransferActor.Prepared(new(new($"send-{n}", 1, "0x01", (ulong)n), "0x02", Currency.Usdc, "0x03", 0, 0), null, IsManual: true)
+                ),
             ["a payment"] = n => AskAsync<ActorKeys.PayerChannels>(Pay($"payment-{n}")),
             ["a voucher"] = n => AskAsync<ActorKeys.PayeeChannels>(Voucher(n)),
             ["a round"] = _ => AskAsync<ActorKeys.Ledger>(new LedgerCommands.CloseRound()),

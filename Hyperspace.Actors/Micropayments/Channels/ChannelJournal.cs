@@ -75,8 +75,20 @@ internal static class ChannelJournal
                         Received = e.IsReceived,
                         Reference = e.Reference ?? "",
                         Memo = e.Memo ?? "",
+                        ChainId = e.OnChain?.ChainId ?? 0,
+                        Token = e.OnChain?.Token ?? "",
+                        TransactionHash = e.OnChain?.TransactionHash ?? "",
+                        Payout = e.OnChain?.Payout ?? "",
                     },
-                m => new(m.Counterparty, new Amount(m.AmountMicro, Currency.Parse(m.Currency)), m.Received, NullIfEmpty(m.Reference), NullIfEmpty(m.Memo))
+                m =>
+                    new(
+                        m.Counterparty,
+                        new Amount(m.AmountMicro, Currency.Parse(m.Currency)),
+                        m.Received,
+                        NullIfEmpty(m.Reference),
+                        NullIfEmpty(m.Memo),
+                        m.ChainId == 0 ? null : new(m.ChainId, m.Token, m.TransactionHash, NullIfEmpty(m.Payout))
+                    )
             );
 
     /// <summary>Converts an empty string to null, because protobuf represents a missing string as empty.</summary>

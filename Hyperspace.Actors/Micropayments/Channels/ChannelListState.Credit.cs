@@ -74,7 +74,14 @@ internal sealed partial record ChannelListState
     /// </summary>
     public (ChannelListEvents.ExternalPaymentRecorded? Event, Refusal? Refusal) Decide(CreditCommands.RecordPayment record)
     {
-        var moved = new ChannelListEvents.ExternalPaymentRecorded(record.Counterparty, record.Amount, record.IsReceived, record.Reference, record.Memo);
+        var moved = new ChannelListEvents.ExternalPaymentRecorded(
+            record.Counterparty,
+            record.Amount,
+            record.IsReceived,
+            record.Reference,
+            record.Memo,
+            record.OnChain
+        );
         return record switch
         {
             _ when record.Amount.IsZero => (null, new Refusal(ErrorCodes.InvalidAmount, "The payment amount must be greater than zero.")),

@@ -30,7 +30,15 @@ internal static class ChannelListEvents
     /// <param name="IsReceived">Whether this peer received the payment, as opposed to making it.</param>
     /// <param name="Reference">A reference that identifies the payment, or null if there is none.</param>
     /// <param name="Memo">The purpose of the payment.</param>
-    public sealed record ExternalPaymentRecorded(string Counterparty, Amount Amount, bool IsReceived, string? Reference, string? Memo);
+    /// <param name="OnChain">The verified token transfer, or null if the owner recorded the payment manually.</param>
+    public sealed record ExternalPaymentRecorded(
+        string Counterparty,
+        Amount Amount,
+        bool IsReceived,
+        string? Reference,
+        string? Memo,
+        OnChainPayment? OnChain = null
+    );
 }
 
 /// <summary>

@@ -1,6 +1,9 @@
 using Akka.Actor;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Micropayments.Wallet;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
@@ -11,6 +14,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial class PayeeChannelActor
 {
     private static readonly TimeSpan PayoutWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PayoutPollInterval = TimeSpan.FromSeconds(1);
     private bool _isForwarding;
 
     private void RegisterPayoutHandlers()
@@ -52,18 +56,8 @@ internal sealed partial class PayeeChannelActor
     private void SendPayout(IActorRef self)
     {
         var (payout, id) = (State.Escrow.Payout!, State.ChannelId);
-        var send = new TokenTransferCommands.Send(
-            $"payout-{id}-{State.Escrow.Payouts}",
-            State.Terms!.ChainId,
-            payout.To,
-            payout.AmountMicro,
-            $"payout from channel {id}"
-        )
-        {
-            Wait = PayoutWait,
-        };
-        new TokenTransfers(_registry)
-            .SendAsync(send)
+        var order = new TransferOrder($"payout-{id}-{State.Escrow.Payouts}", State.Terms!.ChainId, Hex.Checksummed(Hex.Parse(payout.To)), payout.AmountMicro);
+        ForwardAsync(order)
             .PipeTo(
                 self,
                 success: reply =>
@@ -71,11 +65,17 @@ internal sealed partial class PayeeChannelActor
                     {
                         { Status: TokenTransferStatus.Confirmed } => new PayoutResult(payout.AmountMicro, null),
                         { Status: TokenTransferStatus.Failed } failed => new PayoutResult(0, failed.Error),
+                        null when reply.Refusal?.Code == ErrorCodes.AlreadyServed => new PayoutResult(payout.AmountMicro, null),
                         _ => new PayoutResult(null, reply.Refusal?.Message ?? reply.Value?.Error),
                     },
                 failure: e => new PayoutResult(null, e.Message)
             );
     }
+
+    private async Task<Reply<TokenTransferView>> ForwardAsync(TransferOrder order) =>
+        _registry.TryGet<ActorKeys.TokenTransfers>(out var transfers)
+            ? await transfers.AskEntityAsync<TokenTransferView>(new TokenTransferCommands.Forward(order), PayoutWait).ConfigureAwait(false)
+            : new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
 
     private void OnPayoutResult(PayoutResult result)
     {
@@ -97,7 +97,9 @@ internal sealed partial class PayeeChannelActor
             Timers.StartSingleTimer(
                 nameof(RetryPayout),
                 new RetryPayout(),
-                result.EndedMicro is null ? ChannelLimits.CloseRetryDelay : ChannelLimits.PayoutRetryDelay
+                result.EndedMicro is not null ? ChannelLimits.PayoutRetryDelay
+                    : result.Error is null ? PayoutPollInterval
+                    : ChannelLimits.CloseRetryDelay
             );
         }
     }

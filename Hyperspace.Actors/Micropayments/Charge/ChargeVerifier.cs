@@ -6,6 +6,7 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -287,6 +288,9 @@ internal sealed class ChargeVerifier(
             ),
             _ when authorization.Value != route.Price.MicroUnits => Reject(
                 PaymentProblem.Insufficient($"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}.")
+            ),
+            _ when TransferNonces.IsForDebt(authorization.Nonce.Span) => Reject(
+                PaymentProblem.NotVerified("The authorization's nonce is reserved for debt payments. Use a random nonce.")
             ),
             _ when authorization.ValidAfter > maxValidAfter => Reject(
                 PaymentProblem.NotVerified(

@@ -25,6 +25,9 @@ internal enum LineKind
 
     /// <summary>A transaction fee.</summary>
     Fee = 7,
+
+    /// <summary>A transfer from the wallet that pays no debt.</summary>
+    Sent = 8,
 }
 
 /// <summary>

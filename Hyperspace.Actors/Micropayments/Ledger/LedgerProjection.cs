@@ -6,6 +6,7 @@ using Hyperspace.Actors.Micropayments.Bridge;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
@@ -30,6 +31,7 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
             [SerializerIds.Fetch] = FetchJournal.Format,
             [SerializerIds.Bridge] = TransferJournal.Format,
             [SerializerIds.Ledger] = LedgerJournal.Format,
+            [SerializerIds.Wallet] = TokenTransferState.Format,
         };
 
     /// <summary>

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Micropayments.Bridge;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
@@ -66,19 +67,10 @@ internal static class Postings
             // The two channels of a cross-chain transfer post its amounts.
             ITransferEvent => Empty,
             ChannelListEvents.PayerListed or ChannelListEvents.PayeeAdmitted or ChannelListEvents.PayeeReleased or ChannelListEvents.CreditLimitSet => Empty,
-            ChannelListEvents.ExternalPaymentRecorded e => new Posting(
-                null,
-                Entry.Create(
-                    e.Memo ?? e.Reference ?? (e.IsReceived ? "received" : "paid"),
-                    Entry.Transfer(
-                        LineKind.Settled,
-                        e.Amount.Currency,
-                        e.IsReceived ? e.Amount.MicroUnits : -(Int128)e.Amount.MicroUnits,
-                        Account.Cash,
-                        Account.Peer(e.Counterparty)
-                    )
-                )
-            ),
+            ChannelListEvents.ExternalPaymentRecorded e => FromPayment(e),
+
+            // The channel list posts the payment of a debt.
+            TokenTransfer e => e is { Status: TokenTransferStatus.Confirmed, Order.Creditor: null } ? FromTransfer(e) : Empty,
             ChargedPayerEvents.Listed or ChargedPayerEvents.Removed or LedgerEvents.RoundClosed or LedgerEvents.RoundPublished => Empty,
             _ => book switch
             {
@@ -90,6 +82,27 @@ internal static class Postings
                 _ => null,
             },
         };
+
+    private static Posting FromPayment(ChannelListEvents.ExternalPaymentRecorded e)
+    {
+        var funds = e.OnChain switch
+        {
+            null => Account.Cash,
+            { Payout: { } payout } => Account.Address(e.OnChain.ChainId, Hex.Parse(payout)),
+            _ => Account.Wallet(e.OnChain.ChainId, Hex.Parse(e.OnChain.Token)),
+        };
+        var micro = e.IsReceived ? e.Amount.MicroUnits : -(Int128)e.Amount.MicroUnits;
+        var lines = Entry.Transfer(LineKind.Settled, e.Amount.Currency, micro, funds, Account.Peer(e.Counterparty));
+        var posting = new Posting(null, Entry.Create(e.Memo ?? e.Reference ?? (e.IsReceived ? "received" : "paid"), lines));
+        return e.OnChain is { } payment ? posting.WithTransaction(payment.ChainId, payment.TransactionHash) : posting;
+    }
+
+    private static Posting FromTransfer(TokenTransfer e)
+    {
+        var (recipient, wallet) = (Account.Address(e.Order.ChainId, Hex.Parse(e.Order.To)), Account.Wallet(e.Order.ChainId, Hex.Parse(e.Token)));
+        var entry = Entry.Create($"transfer {e.Order.Id}", Entry.Transfer(LineKind.Sent, e.Currency, e.Order.AmountMicro, recipient, wallet));
+        return new Posting(null, entry).WithTransaction(e.Order.ChainId, e.TransactionHash);
+    }
 
     /// <summary>
     /// Returns the ledger changes for an event about an on-chain transaction. Only the transaction fee is recorded here, and the fee applies even if the

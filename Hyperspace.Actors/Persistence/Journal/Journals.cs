@@ -83,4 +83,7 @@ public static class SerializerIds
 
     /// <summary>The serializer for the state of retention.</summary>
     public const int Retention = 5017;
+
+    /// <summary>The serializer for token transfers from the wallet.</summary>
+    public const int Wallet = 5020;
 }

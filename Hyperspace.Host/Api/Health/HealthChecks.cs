@@ -32,6 +32,7 @@ internal static class HealthChecks
             ["fetches"] = typeof(ActorKeys.Fetches),
             ["transactions"] = typeof(ActorKeys.Chain),
             ["transfers"] = typeof(ActorKeys.Transfers),
+            ["wallet"] = typeof(ActorKeys.TokenTransfers),
             ["circles"] = typeof(ActorKeys.Circles),
             ["reputation"] = typeof(ActorKeys.Reputation),
             ["learning"] = typeof(ActorKeys.Learning),

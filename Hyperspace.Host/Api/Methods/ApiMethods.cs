@@ -40,6 +40,7 @@ internal static class ApiMethods
             .. A2aMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. new MicropaymentsMethods(actors).All(),
             .. ActivatorUtilities.CreateInstance<WalletMethods>(services).All(),
+            .. WalletTransferMethods.All(actors),
             .. FetchMethods.All(actors),
             .. new LearningMethods(actors, services.GetRequiredService<IPubSub>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. LessonResults.Create(services).All(),

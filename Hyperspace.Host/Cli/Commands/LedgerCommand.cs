@@ -17,6 +17,7 @@ internal static class LedgerCommand
             CloseRound(),
             Credit(),
             CreditLimit(),
+            LedgerSettleCommand.Create(),
             CreateRecordPaymentCommand("received", "Record a payment that another peer made to this peer without using a payment channel."),
             CreateRecordPaymentCommand("paid", "Record a payment that this peer made to another peer without using a payment channel."),
         };

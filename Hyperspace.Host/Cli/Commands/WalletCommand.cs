@@ -24,6 +24,8 @@ internal static class WalletCommand
             WalletFundCommand.Create(),
             WalletPayoutCommand.Create(),
             WalletBalanceCommand.Create(),
+            WalletSendCommand.Create(),
+            WalletSendCommand.CreateList(),
         };
         foreach (var subcommand in WalletKeyCommands.All().Append(VerifyTyped()))
         {

@@ -203,14 +203,14 @@ internal static class WalletKeyCommands
         }
     }
 
-    private static Option<string?> CreatePasswordOption() =>
+    internal static Option<string?> CreatePasswordOption() =>
         new("--password-file")
         {
             Description = $"The file that contains the password (default: {WalletPassword.Variable}, the peer's --wallet-password-file, or a prompt).",
             HelpName = "file",
         };
 
-    private static string? GetPasswordFile(ParseResult parsed, Option<string?> option)
+    internal static string? GetPasswordFile(ParseResult parsed, Option<string?> option)
     {
         if (parsed.GetValue(option) is { } file)
         {

@@ -37,7 +37,7 @@ internal static class WalletPayoutCommand
     }
 
     // The text is not repeated, because a user may have pasted a private key.
-    private static byte[] ParseAddress(string text) =>
+    internal static byte[] ParseAddress(string text) =>
         EvmAddress.TryParse(text)
         ?? throw CommandException.Usage(
             EvmAddress.TryParse(text.ToLowerInvariant()) is null

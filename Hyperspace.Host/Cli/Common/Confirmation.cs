@@ -6,7 +6,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Asks for confirmation before a command irreversibly deletes data in bulk or makes text public.</summary>
+/// <summary>Asks for confirmation before a command irreversibly deletes data in bulk, makes text public or sends money.</summary>
 internal static class Confirmation
 {
     /// <summary>Adds a confirmation prompt before a command's existing handler runs. Also adds the <c>--yes</c> option, which skips the prompt.</summary>
@@ -66,7 +66,8 @@ internal static class Confirmation
         );
     }
 
-    private static async Task ConfirmAsync(string question, string outcome, string action, CancellationToken cancellationToken)
+    /// <summary>Asks a question on the terminal, and throws <see cref="CommandException"/> unless the user agrees.</summary>
+    public static async Task ConfirmAsync(string question, string outcome, string action, CancellationToken cancellationToken)
     {
         if (Console.IsInputRedirected || Console.IsErrorRedirected)
         {

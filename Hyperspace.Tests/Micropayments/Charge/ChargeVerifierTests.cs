@@ -4,6 +4,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Contracts.Money;
 using Microsoft.Extensions.Time.Testing;
 
@@ -43,6 +44,13 @@ public class ChargeVerifierTests
         Assert.Equal(_payer.Key, x402!.Authorization.PayerKey);
         Assert.NotEqual(mpp.Authorization.PaymentId, x402.Authorization.PaymentId);
     }
+
+    [Fact]
+    public void Authorization_that_pays_a_debt_cannot_also_buy_a_call() =>
+        AssertX402Refused(
+            "verification-failed",
+            _payer.X402(_verifier.CreateChallenge(Route, "").X402, _time.GetUtcNow(), a => a with { Nonce = TransferNonces.ForDebt("a", "b", "c") })
+        );
 
     [Fact]
     public void Addresses_are_compared_as_bytes()

@@ -497,6 +497,25 @@ class DashboardAddress(Record):
     """The time at which the link expires."""
 
 
+class Debt(Record):
+    """This peer's net debt to another peer, in one currency."""
+
+    creditor: str
+    """The creditor's peer ID."""
+    currency: str
+    """The currency of the amounts."""
+    owed: float
+    """The net debt according to this peer."""
+    payable: float
+    """The lower of the two peers' figures, or zero if there is a problem."""
+    chain_id: Optional[int]
+    """The EIP-155 ID of the chain on which the debt can be paid, or null if there is a problem."""
+    to: Optional[str]
+    """The creditor's payout address or wallet, or null if there is a problem."""
+    problem: Optional[str]
+    """The reason that the debt cannot be paid now."""
+
+
 class DeclaredAnnotations(Record):
     """The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none."""
 
@@ -1944,6 +1963,29 @@ class WalletSummary(Record):
     """Problems that do not belong to a configured chain."""
 
 
+class WalletTransfer(Record):
+    """A token transfer from the peer's wallet."""
+
+    id: str
+    """The ID of the transfer."""
+    chain_id: int
+    """The EIP-155 chain ID."""
+    to: str
+    """The recipient's address."""
+    amount: float
+    """The amount."""
+    currency: str
+    """The currency of the amount."""
+    creditor: Optional[str]
+    """The peer to which the transfer pays a debt, or null for a plain transfer."""
+    status: str
+    """pending (can still take effect), failed (no tokens moved), confirmed, or acknowledged (the creditor has also recorded it)."""
+    transaction_hash: Optional[str]
+    """The hash of the transaction, or null until the transfer is confirmed."""
+    error: Optional[str]
+    """The reason that the transfer failed or is delayed."""
+
+
 class _TaskPlanInputRequired(TypedDict):
     steps: Sequence[Union[TaskStepInput, Record]]
 
@@ -2046,6 +2088,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "ledger.audit",
         "ledger.balances",
         "ledger.credit",
+        "ledger.debts",
         "ledger.income",
         "ledger.limit",
         "ledger.settlements",
@@ -2106,6 +2149,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "trust.set",
         "wallet.get",
         "wallet.reloadChains",
+        "wallet.transfers",
     }
 )
 """The methods that are safe to retry after a lost response."""

@@ -83,6 +83,7 @@ export const methods = {
   "ledger.balances": true,
   "ledger.closeRound": false,
   "ledger.credit": true,
+  "ledger.debts": true,
   "ledger.income": true,
   "ledger.limit": true,
   "ledger.paid": "reference",
@@ -164,6 +165,8 @@ export const methods = {
   "trust.set": true,
   "wallet.get": true,
   "wallet.reloadChains": true,
+  "wallet.send": false,
+  "wallet.transfers": true,
 } as const
 
 /** The name of an API method. */
@@ -248,6 +251,8 @@ export interface Api {
     closeRound(params?: Record<string, never>, options?: CallOptions): Promise<Settlement>
     /** Returns how much more another peer may owe this peer on credit, per currency. Debts in the opposite direction are deducted from the amount owed. Both peers see the same figures. */
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
+    /** Returns this peer's net debts, and asks each creditor for its address and its own figure. Starts no payment. */
+    debts(params?: LedgerDebtsParams, options?: CallOptions): Promise<Debt[]>
     /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
     /** Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The deposits of existing channels are not affected. */
@@ -440,6 +445,10 @@ export interface Api {
     get(params?: Record<string, never>, options?: CallOptions): Promise<WalletSummary>
     /** Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow that the peer is using. */
     reloadChains(params?: Record<string, never>, options?: CallOptions): Promise<ReloadedChains>
+    /** Starts a token transfer for 'hyperspace wallet send' or 'hyperspace ledger settle'. The transfer is exempt from the daily limit, so the API token is not enough: the call fails with OPERATION_DENIED unless the wallet key has approved it. */
+    send(params: WalletSendParams, options?: CallOptions): Promise<WalletTransfer>
+    /** Lists the last 1,000 transfers and debt payments from the wallet, oldest first. */
+    transfers(params?: WalletTransfersParams, options?: CallOptions): Promise<WalletTransfer[]>
   }
 }
 
@@ -735,6 +744,12 @@ export interface LedgerBalancesParams {
 export interface LedgerCreditParams {
   /** The ID of the other peer. */
   peer: string
+}
+
+/** The parameters of ledger.debts. */
+export interface LedgerDebtsParams {
+  /** The creditor's peer ID. If omitted, all circle members and trusted peers are included. */
+  peer?: string | null | undefined
 }
 
 /** The parameters of ledger.income. */
@@ -1489,6 +1504,28 @@ export interface TrustSetParams {
   relation?: "trusted" | "blocked" | "stranger" | null | undefined
 }
 
+/** The parameters of wallet.send. */
+export interface WalletSendParams {
+  /** The ID of the transfer. A repeated call returns the same transfer. */
+  id: string
+  /** The EIP-155 ID of a configured chain, as a decimal string. */
+  chainId: string
+  /** The recipient's address. */
+  to: string
+  /** The amount, in the chain's currency. */
+  amount: number | string
+  /** The wallet key's signature of the other parameters. No API method creates this signature. */
+  approval: string
+  /** The ID of the peer to which the transfer pays a debt. */
+  creditor?: string | null | undefined
+}
+
+/** The parameters of wallet.transfers. */
+export interface WalletTransfersParams {
+  /** Returns only the transfer with this ID. */
+  id?: string | null | undefined
+}
+
 /** A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}. */
 export interface BudgetTerms {
   /** The maximum total amount to spend. */
@@ -1931,6 +1968,24 @@ export interface DashboardAddress {
   url: string
   /** The time at which the link expires. */
   expiresAt: string
+}
+
+/** This peer's net debt to another peer, in one currency. */
+export interface Debt {
+  /** The creditor's peer ID. */
+  creditor: string
+  /** The currency of the amounts. */
+  currency: string
+  /** The net debt according to this peer. */
+  owed: number
+  /** The lower of the two peers' figures, or zero if there is a problem. */
+  payable: number
+  /** The EIP-155 ID of the chain on which the debt can be paid, or null if there is a problem. */
+  chainId: number | null
+  /** The creditor's payout address or wallet, or null if there is a problem. */
+  to: string | null
+  /** The reason that the debt cannot be paid now. */
+  problem: string | null
 }
 
 /** The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none. */
@@ -3275,4 +3330,26 @@ export interface WalletSummary {
   chainsFile: string | null
   /** Problems that do not belong to a configured chain. */
   problems: string[]
+}
+
+/** A token transfer from the peer's wallet. */
+export interface WalletTransfer {
+  /** The ID of the transfer. */
+  id: string
+  /** The EIP-155 chain ID. */
+  chainId: number
+  /** The recipient's address. */
+  to: string
+  /** The amount. */
+  amount: number
+  /** The currency of the amount. */
+  currency: string
+  /** The peer to which the transfer pays a debt, or null for a plain transfer. */
+  creditor: string | null
+  /** pending (can still take effect), failed (no tokens moved), confirmed, or acknowledged (the creditor has also recorded it). */
+  status: string
+  /** The hash of the transaction, or null until the transfer is confirmed. */
+  transactionHash: string | null
+  /** The reason that the transfer failed or is delayed. */
+  error: string | null
 }

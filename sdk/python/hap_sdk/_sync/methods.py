@@ -521,6 +521,14 @@ class LedgerMethods(Methods):
         params = {"peer": peer}
         return self._caller.call("ledger.credit", params, api.Credit)
 
+    def debts(self, *, peer: Optional[str] = None) -> List[api.Debt]:
+        """Returns this peer's net debts, and asks each creditor for its address and its own figure. Starts no payment.
+
+        peer: The creditor's peer ID. If omitted, all circle members and trusted peers are included.
+        """
+        params = {"peer": peer}
+        return self._caller.call("ledger.debts", params, api.Debt)
+
     def income(
         self,
         *,
@@ -1822,6 +1830,37 @@ class WalletMethods(Methods):
         """Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow
         that the peer is using."""
         return self._caller.call("wallet.reloadChains", {}, api.ReloadedChains)
+
+    def send(
+        self,
+        id: str,
+        chain_id: str,
+        to: str,
+        amount: api.Amount,
+        approval: str,
+        *,
+        creditor: Optional[str] = None,
+    ) -> api.WalletTransfer:
+        """Starts a token transfer for 'hyperspace wallet send' or 'hyperspace ledger settle'. The transfer is exempt from the daily
+        limit, so the API token is not enough: the call fails with OPERATION_DENIED unless the wallet key has approved it.
+
+        id: The ID of the transfer. A repeated call returns the same transfer.
+        chain_id: The EIP-155 ID of a configured chain, as a decimal string.
+        to: The recipient's address.
+        amount: The amount, in the chain's currency.
+        approval: The wallet key's signature of the other parameters. No API method creates this signature.
+        creditor: The ID of the peer to which the transfer pays a debt.
+        """
+        params = {"id": id, "chainId": chain_id, "to": to, "amount": amount, "approval": approval, "creditor": creditor}
+        return self._caller.call("wallet.send", params, api.WalletTransfer)
+
+    def transfers(self, *, id: Optional[str] = None) -> List[api.WalletTransfer]:
+        """Lists the last 1,000 transfers and debt payments from the wallet, oldest first.
+
+        id: Returns only the transfer with this ID.
+        """
+        params = {"id": id}
+        return self._caller.call("wallet.transfers", params, api.WalletTransfer)
 
 
 class Api(Methods):

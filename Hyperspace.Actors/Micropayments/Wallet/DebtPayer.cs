@@ -1,0 +1,156 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Micropayments.Wallet;
+
+/// <summary>The debtor's side of debt payments. A creditor's address is trusted because it arrives on a connection that proves the creditor's ID.</summary>
+internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, CreditAccounts accounts, IRpc rpc)
+{
+    // A quoted address is persisted, and could carry unknown fields of any size.
+    private const int MaxAddressBytes = 512;
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Returns the net debts to one peer, or to all circle members and trusted peers.</summary>
+    public async Task<DebtList> ListAsync(string? creditor, TokenTransferState state, CancellationToken cancellationToken)
+    {
+        var peers = creditor is null
+            ? directory.Circles.SelectMany(circle => circle.Members).Union(directory.TrustedPeers).Where(directory.IsTrusted)
+            : [creditor];
+        var debts = await Task.WhenAll(peers.Order(StringComparer.Ordinal).Select(GetAsync));
+        return new DebtList([.. debts.SelectMany(debt => debt)]);
+
+        async Task<IEnumerable<DebtView>> GetAsync(string peer)
+        {
+            var owed = await accounts.GetOwedToAsync(peer);
+            if (state.FindLastPayment(peer) is not { IsFinished: false } last)
+            {
+                return (await Task.WhenAll(owed.Select(amount => QuoteAsync(peer, amount, cancellationToken)))).Select(quote => quote.Debt);
+            }
+
+            var status = last.Status == TokenTransferStatus.Pending ? "is pending" : "is confirmed, but the creditor has not acknowledged it yet";
+            return owed.DefaultIfEmpty(Amount.Zero(last.Currency))
+                .Select(amount => Unpayable(peer, amount, $"A payment of {last.Amount} {status}. See 'hyperspace wallet transfers'."));
+        }
+    }
+
+    /// <summary>Checks that the debt and the creditor's address still match a transfer, and returns the transfer with the creditor's quote.</summary>
+    public async Task<Reply<TokenTransfer>> PrepareAsync(TokenTransfer transfer, string creditor, CancellationToken cancellationToken)
+    {
+        var owed = (await accounts.GetOwedToAsync(creditor)).FirstOrDefault(amount => amount.Currency == transfer.Currency, Amount.Zero(transfer.Currency));
+        var (debt, address) = await QuoteAsync(creditor, owed, cancellationToken);
+        var problem =
+            address is null ? debt.Problem
+            : debt.Payable < transfer.Amount ? $"The debt is now {debt.Payable}, not {transfer.Amount}. Run 'hyperspace ledger settle' again."
+            : debt.To != transfer.Order.To || debt.ChainId != transfer.Order.ChainId
+                ? "The creditor's address has changed. Run 'hyperspace ledger settle' again."
+            : address.Expires < transfer.ValidBefore ? "The creditor's quote expires too early. Check the clocks of both computers."
+            : null;
+        return problem is null ? transfer with { DebtAddress = address } : new Refusal(ErrorCodes.Conflict, $"Nothing was sent. {problem}");
+    }
+
+    /// <summary>Reduces this peer's debt by a confirmed transfer. A repeated call has no effect.</summary>
+    public Task RecordAsync(TokenTransfer transfer, string creditor) =>
+        accounts.RecordAsync(
+            creditor,
+            transfer.Amount,
+            isReceived: false,
+            transfer.Nonce,
+            new(transfer.Order.ChainId, transfer.Token, transfer.TransactionHash!)
+        );
+
+    /// <summary>Reports a confirmed transfer to its creditor. Returns the transfer as acknowledged, or with the problem.</summary>
+    public async Task<TokenTransfer> NotifyAsync(TokenTransfer transfer, CancellationToken cancellationToken)
+    {
+        var notice = new DebtNotice
+        {
+            Address = transfer.DebtAddress,
+            TransferId = transfer.Order.Id,
+            TransactionHash = ByteString.CopyFrom(Hex.Parse(transfer.TransactionHash!)),
+        };
+        var (reply, problem) = await CallAsync(transfer.Order.Creditor!, RpcMethods.DebtPaid, notice, DebtNoticeReply.Parser, cancellationToken);
+        return reply is { Recorded: true }
+            ? transfer with
+            {
+                Status = TokenTransferStatus.Acknowledged,
+                Error = null,
+            }
+            : transfer with
+            {
+                Error = problem ?? "The creditor's node does not show the transfer as confirmed yet.",
+            };
+    }
+
+    private async Task<(DebtView Debt, DebtAddress? Address)> QuoteAsync(string creditor, Amount owed, CancellationToken cancellationToken)
+    {
+        var usable = chains.All.Where(chain => chain.Token.Currency == owed.Currency.Code).ToList();
+        if (usable.Count == 0)
+        {
+            return (Unpayable(creditor, owed, $"No chain with {owed.Currency} is configured. Run 'hyperspace wallet fund'."), null);
+        }
+
+        var (quote, problem) = await CallAsync(
+            creditor,
+            RpcMethods.DebtQuote,
+            new DebtQuery { Currency = owed.Currency.Code },
+            DebtQuote.Parser,
+            cancellationToken
+        );
+        if (quote is null)
+        {
+            return (Unpayable(creditor, owed, problem!), null);
+        }
+
+        var matches =
+            from chain in usable
+            from offered in quote.Addresses
+            where offered.ChainId == chain.ChainId && offered.Token.Span.SequenceEqual(chain.Token.Address.Span) && offered.CalculateSize() <= MaxAddressBytes
+            where offered.Address.Length == Secp256k1.AddressSize && Recipients.Validate(chain, offered.Address.Memory) is null
+            select offered;
+
+        // The lower figure protects against a creditor that inflates the debt, and against a restored backup that lacks an earlier payment.
+        var payable = new Amount(Math.Min(owed.MicroUnits, quote.OwedMicro), owed.Currency);
+        return matches.FirstOrDefault() is { } address
+            ? (new DebtView(creditor, owed, payable, address.ChainId, Hex.Checksummed(address.Address.Span), null), address)
+            : (Unpayable(creditor, owed, $"The creditor has no address on {usable[0].Name}. Ask its owner to run 'hyperspace wallet payout ADDRESS'."), null);
+    }
+
+    private async Task<(T? Reply, string? Problem)> CallAsync<T>(
+        string creditor,
+        string method,
+        IMessage request,
+        MessageParser<T> parser,
+        CancellationToken cancellationToken
+    )
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            return (
+                parser.ParseFrom((await rpc.CallUnaryAsync(PeerId.Parse(creditor), method, request.ToByteArray(), CallTimeout, cancellationToken)).Span),
+                null
+            );
+        }
+        catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
+        {
+            var problem = (e as RpcException)?.Status switch
+            {
+                RpcStatus.PermissionDenied => "The creditor accepts debt payments only from peers that it trusts. Ask its owner to run 'hyperspace trust'.",
+                RpcStatus.Unimplemented => "The creditor runs a version without debt payments. Ask its owner to upgrade.",
+                RpcStatus.Unavailable or RpcStatus.DeadlineExceeded => "The creditor is offline or unavailable. Both peers must be running.",
+                var status => $"The creditor returned no valid response ({status?.ToString() ?? "malformed"}).",
+            };
+            return (null, problem);
+        }
+    }
+
+    private static DebtView Unpayable(string creditor, Amount owed, string problem) => new(creditor, owed, Amount.Zero(owed.Currency), null, null, problem);
+}

@@ -1,0 +1,191 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Micropayments.Wallet;
+
+/// <summary>
+/// Gets transfers onto the chain, with the wallet's gas or else through the facilitator. Both routes submit the same authorization, so any attempt can be
+/// repeated. Only a confirmed block decides the outcome. Methods throw <see cref="IOException"/> if the node fails.
+/// </summary>
+internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity identity, ChainSubmitter submitter, TimeProvider time)
+{
+    private const string Scheme = "exact";
+    private const string NoFacilitator = "No facilitator is configured.";
+
+    // An upper bound for USDC. An estimate would disclose the signature to the node before the transfer is persisted.
+    private const ulong TransferGas = 110_000;
+
+    public ReadOnlyMemory<byte> Address => identity.Wallet.Address;
+
+    /// <summary>Checks that an order can be executed, and returns the transfer to persist. Signs nothing.</summary>
+    public async Task<Reply<TokenTransfer>> PrepareAsync(TransferOrder order, CancellationToken cancellationToken)
+    {
+        if (chains.Find(order.ChainId) is not { Options: var chain } reader || nodes.FindNode(order.ChainId) is not { } node)
+        {
+            return ChainRefusals.NotConfigured(order.ChainId);
+        }
+
+        var to = Hex.Parse(order.To);
+        if ((Address.Span.SequenceEqual(to) ? "is this peer's own wallet" : Recipients.Validate(chain, to)) is { } problem)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, $"{order.To} {problem}. Nothing was sent. Specify the address of the recipient's wallet.");
+        }
+
+        if (order.AmountMicro == 0)
+        {
+            return new Refusal(ErrorCodes.InvalidAmount, "The amount must be greater than zero. Nothing was sent.");
+        }
+
+        var block = await node.Confirmed.GetAsync(cancellationToken);
+        var nonce = order.Creditor is null
+            ? TransferNonces.ForTransfer(order.Id)
+            : TransferNonces.ForDebt(identity.PeerId.ToString(), order.Creditor, order.Id);
+        if (await reader.IsAuthorizationUsedAsync(Address, nonce, cancellationToken))
+        {
+            return new Refusal(ErrorCodes.AlreadyServed, $"The chain already has a transfer with the key '{order.Id}'. Nothing more was sent.");
+        }
+
+        var validBefore = Math.Max(block.Time, (ulong)time.GetUtcNow().ToUnixTimeSeconds()) + (ulong)WalletLimits.TransferLifetime.TotalSeconds;
+        var transfer = new TokenTransfer(
+            order,
+            Hex.Encode(chain.Token.Address.Span),
+            Currency.Parse(chain.Token.Currency),
+            Hex.Encode(nonce),
+            block.Number,
+            validBefore
+        );
+        if (await reader.GetTokenBalanceAsync(Address, cancellationToken) is var balance && balance < order.AmountMicro)
+        {
+            return new Refusal(
+                ErrorCodes.PaymentInsufficient,
+                $"Cannot send {transfer.Amount}: the wallet holds {new Amount((ulong)balance, transfer.Currency)} on {chain.Name}. Nothing was sent. "
+                    + "To add funds, run 'hyperspace wallet fund'."
+            );
+        }
+
+        if (await HasGasAsync(chain, node, cancellationToken))
+        {
+            return transfer;
+        }
+
+        var error = chain.FacilitatorUrl is { } url
+            ? (await FacilitatorClient.GetSupportedAsync(url, Scheme, chain.ChainId, cancellationToken)).Error
+            : NoFacilitator;
+        return error is null ? transfer : new Refusal(ErrorCodes.PaymentInsufficient, $"Nothing was sent. {DescribeNoRoute(chain, error)}");
+    }
+
+    /// <summary>Returns a pending transfer with its final status if the chain shows one. Otherwise submits it, and returns it with any problem.</summary>
+    public async Task<TokenTransfer> AdvanceAsync(TokenTransfer transfer, CancellationToken cancellationToken)
+    {
+        var (order, token, nonce) = (transfer.Order, Hex.Parse(transfer.Token), Hex.Parse(transfer.Nonce));
+        if (chains.Find(order.ChainId) is not { } reader || nodes.FindNode(order.ChainId) is not { } node)
+        {
+            return transfer with { Error = ChainRefusals.NotConfigured(order.ChainId).Message };
+        }
+
+        var (logs, block) = (new TransferLogs(node, token), await node.Confirmed.GetAsync(cancellationToken));
+        if (await logs.IsUsedAsync(block, Address, nonce, cancellationToken))
+        {
+            var hash = await logs.FindTransactionAsync(Address, nonce, transfer.FirstBlock, block.Number, cancellationToken);
+            var executed = await logs.ReadAsync(hash, nonce, Hex.Parse(order.To), cancellationToken);
+            return executed.Exists(e => Address.Span.SequenceEqual(e.From) && e.AmountMicro == order.AmountMicro)
+                ? transfer with
+                {
+                    Status = TokenTransferStatus.Confirmed,
+                    TransactionHash = Hex.Encode(hash),
+                    Error = null,
+                }
+                : transfer with
+                {
+                    Error = $"Transaction {Hex.Encode(hash)} used the authorization, but the node does not show the transfer in it.",
+                };
+        }
+
+        if (block.Time >= transfer.ValidBefore)
+        {
+            return transfer with { Status = TokenTransferStatus.Failed, Error = "The transfer expired before it reached the chain. No tokens moved." };
+        }
+
+        return transfer with
+        {
+            Error =
+                !reader.Options.Token.Address.Span.SequenceEqual(token) ? $"The token {transfer.Token} is no longer configured, so the transfer will expire."
+                : await reader.IsAuthorizationUsedAsync(Address, nonce, cancellationToken) ? null
+                : await SubmitAsync(transfer, reader, node, cancellationToken),
+        };
+    }
+
+    /// <summary>Returns null if a transaction is on its way, or else the problem.</summary>
+    private async Task<string?> SubmitAsync(TokenTransfer transfer, IChainReader reader, IEvmNode node, CancellationToken cancellationToken)
+    {
+        var (chain, order) = (reader.Options, transfer.Order);
+        var authorization = new TransferAuthorization(Address, Hex.Parse(order.To), order.AmountMicro, 0, transfer.ValidBefore, Hex.Parse(transfer.Nonce));
+        var signature = identity.Wallet.SignDigest(
+            authorization.Digest(new TokenDomain(chain.Token.Name, chain.Token.Version, chain.ChainId, chain.Token.Address.Span))
+        );
+        var intentId = $"send-{chain.ChainId}-{transfer.Nonce}";
+        string? problem;
+        if (await HasGasAsync(chain, node, cancellationToken))
+        {
+            var result = await submitter.RunAsync(intentId, chain.ChainId, chain.Token.Address, TokenCalls.TransferWithAuthorization(authorization, signature));
+            problem = result.Refusal?.Message ?? "The node does not show the confirmed transaction yet.";
+        }
+        else if (chain.FacilitatorUrl is { } url)
+        {
+            var reply = await FacilitatorClient.SettleAsync(url, ToPayload(authorization, signature), ToRequirements(chain, order), cancellationToken);
+            problem = reply.Error is { } error
+                ? DescribeNoRoute(chain, error)
+                : "The facilitator reported success, but the node does not show the transfer yet.";
+        }
+        else
+        {
+            problem = DescribeNoRoute(chain, NoFacilitator);
+        }
+
+        FaultPoints.Hit("wallet.submitted");
+        return await reader.IsAuthorizationUsedAsync(Address, authorization.Nonce, cancellationToken) ? null : problem;
+    }
+
+    private async Task<bool> HasGasAsync(ChainOptions chain, IEvmNode node, CancellationToken cancellationToken) =>
+        await GasFunds.CheckAsync(node, Address, chain.ChainId, TransferGas, await node.GetGasPriceAsync(cancellationToken), cancellationToken) is null;
+
+    private string DescribeNoRoute(ChainOptions chain, string facilitatorError) =>
+        $"The wallet has too little ETH for gas. {facilitatorError} "
+        + $"Send a little ETH to {Hex.Checksummed(Address.Span)} on {chain.Name}, or check facilitatorUrl in chains.json.";
+
+    private static JsonObject ToPayload(TransferAuthorization authorization, byte[] signature) =>
+        new()
+        {
+            ["signature"] = Hex.Encode(signature),
+            ["authorization"] = new JsonObject
+            {
+                ["from"] = Hex.Checksummed(authorization.From.Span),
+                ["to"] = Hex.Checksummed(authorization.To.Span),
+                ["value"] = authorization.Value.ToString(CultureInfo.InvariantCulture),
+                ["validAfter"] = authorization.ValidAfter.ToString(CultureInfo.InvariantCulture),
+                ["validBefore"] = authorization.ValidBefore.ToString(CultureInfo.InvariantCulture),
+                ["nonce"] = Hex.Encode(authorization.Nonce.Span),
+            },
+        };
+
+    private static JsonObject ToRequirements(ChainOptions chain, TransferOrder order) =>
+        new()
+        {
+            ["scheme"] = Scheme,
+            ["network"] = $"eip155:{chain.ChainId}",
+            ["amount"] = order.AmountMicro.ToString(CultureInfo.InvariantCulture),
+            ["asset"] = Hex.Checksummed(chain.Token.Address.Span),
+            ["payTo"] = order.To,
+            ["maxTimeoutSeconds"] = (int)WalletLimits.TransferLifetime.TotalSeconds,
+            ["extra"] = new JsonObject { ["name"] = chain.Token.Name, ["version"] = chain.Token.Version },
+        };
+}

@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Wallet.Journal;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Micropayments.Wallet;
+
+/// <summary>A transfer from this peer's wallet, as an EIP-3009 authorization. The record is also the event that is persisted for each status.</summary>
+/// <param name="Order">The owner's instruction.</param>
+/// <param name="Token">The token's address (<c>0x…</c>).</param>
+/// <param name="Currency">The token's currency.</param>
+/// <param name="Nonce">The authorization's nonce (<c>0x…</c>). The token executes a nonce at most once.</param>
+/// <param name="FirstBlock">A confirmed block from before the authorization was signed.</param>
+/// <param name="ValidBefore">The block time at which the authorization expires, in Unix seconds.</param>
+internal sealed record TokenTransfer(TransferOrder Order, string Token, Currency Currency, string Nonce, ulong FirstBlock, ulong ValidBefore)
+{
+    /// <summary>The address that the creditor quoted, or null for a plain transfer.</summary>
+    public DebtAddress? DebtAddress { get; init; }
+
+    public TokenTransferStatus Status { get; init; }
+
+    public string? TransactionHash { get; init; }
+
+    /// <summary>The reason that the transfer failed or is delayed. The reason for a delay is not persisted.</summary>
+    public string? Error { get; init; }
+
+    public Amount Amount => new(Order.AmountMicro, Currency);
+
+    public bool IsFinished => Status != TokenTransferStatus.Pending && (Status != TokenTransferStatus.Confirmed || Order.Creditor is null);
+
+    public TokenTransferView ToView() => new(Order, Amount, Status, TransactionHash, Error);
+}
+
+/// <summary>The retained token transfers, oldest first. This type is immutable and does no I/O.</summary>
+internal sealed record TokenTransferState(ImmutableList<TokenTransfer> Transfers)
+{
+    public static TokenTransferState Empty { get; } = new([]);
+
+    /// <summary>The journal format of the events and snapshots (<c>wallet_journal.proto</c>).</summary>
+    public static JournalFormat Format { get; } =
+        new JournalFormat()
+            .Map<TokenTransfer, TokenTransferV1>("token-transfer:1", ToMessage, FromMessage)
+            .Map<TokenTransferState, TokenTransfersV1>(
+                "token-transfers:1",
+                state => new() { Transfers = { state.Transfers.Select(ToMessage) } },
+                m => new([.. m.Transfers.Select(FromMessage)])
+            );
+
+    public IEnumerable<TokenTransfer> Unfinished => Transfers.Where(transfer => !transfer.IsFinished);
+
+    public TokenTransfer? Find(string id) => Transfers.Find(transfer => transfer.Order.Id == id);
+
+    /// <summary>Returns the latest debt payment to a creditor, or null if there is none.</summary>
+    public TokenTransfer? FindLastPayment(string? creditor) => creditor is null ? null : Transfers.FindLast(transfer => transfer.Order.Creditor == creditor);
+
+    /// <summary>Returns null if an order starts a new transfer. Otherwise returns the reply: the view of the same transfer, or a refusal.</summary>
+    /// <param name="order">The order.</param>
+    /// <param name="lastPayment">The result of <see cref="FindLastPayment"/> before the debt was read. A later payment makes that debt out of date.</param>
+    /// <param name="isManual">Whether the order comes from the user, who may repeat an interrupted command with a new ID.</param>
+    public object? Decide(TransferOrder order, TokenTransfer? lastPayment, bool isManual = true) =>
+        order switch
+        {
+            _ when Find(order.Id) is { } known => known.Order == order
+                ? known.ToView()
+                : new Refusal(ErrorCodes.Conflict, $"The key '{order.Id}' belongs to a different transfer. Nothing was sent. Use a new key."),
+            _ when FindLastPayment(order.Creditor) is { } last && (!last.IsFinished || last != lastPayment) => new Refusal(
+                ErrorCodes.PaymentPending,
+                $"Another payment of {last.Amount} to this creditor has started. Nothing more was sent. See 'hyperspace wallet transfers'."
+            ),
+            _ when isManual && Unfinished.Any(other => other.Order with { Id = order.Id } == order) => new Refusal(
+                ErrorCodes.PaymentPending,
+                $"A transfer of the same amount to {order.To} is pending. Nothing more was sent. See 'hyperspace wallet transfers'."
+            ),
+            _ when Unfinished.Count() >= WalletLimits.MaxUnfinishedTransfers => new Refusal(
+                ErrorCodes.RateLimited,
+                $"Too many transfers are unfinished (maximum {WalletLimits.MaxUnfinishedTransfers}). Nothing was sent. See 'hyperspace wallet transfers'."
+            ),
+            _ => null,
+        };
+
+    /// <summary>Returns the state with a new or updated transfer.</summary>
+    public TokenTransferState Apply(TokenTransfer transfer)
+    {
+        var index = Transfers.FindIndex(known => known.Order.Id == transfer.Order.Id);
+        var all = index < 0 ? Transfers.Add(transfer) : Transfers.SetItem(index, transfer);
+        return new(all.Count > WalletLimits.MaxRetainedTransfers ? all.RemoveAt(all.FindIndex(known => known.IsFinished)) : all);
+    }
+
+    private static TokenTransferV1 ToMessage(TokenTransfer t) =>
+        new()
+        {
+            Id = t.Order.Id,
+            ChainId = t.Order.ChainId,
+            To = t.Order.To,
+            AmountMicro = t.Order.AmountMicro,
+            Creditor = t.Order.Creditor ?? "",
+            Token = t.Token,
+            Currency = t.Currency.Code,
+            Nonce = t.Nonce,
+            FirstBlock = t.FirstBlock,
+            ValidBefore = t.ValidBefore,
+            DebtAddress = t.DebtAddress,
+            Status = (uint)t.Status,
+            TransactionHash = t.TransactionHash ?? "",
+            Error = t.Error ?? "",
+        };
+
+    private static TokenTransfer FromMessage(TokenTransferV1 m) =>
+        new(
+            new(m.Id, m.ChainId, m.To, m.AmountMicro, ChannelJournal.NullIfEmpty(m.Creditor)),
+            m.Token,
+            Currency.Parse(m.Currency),
+            m.Nonce,
+            m.FirstBlock,
+            m.ValidBefore
+        )
+        {
+            DebtAddress = m.DebtAddress,
+            Status = (TokenTransferStatus)m.Status,
+            TransactionHash = ChannelJournal.NullIfEmpty(m.TransactionHash),
+            Error = ChannelJournal.NullIfEmpty(m.Error),
+        };
+}

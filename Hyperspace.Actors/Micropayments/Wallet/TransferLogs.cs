@@ -1,0 +1,97 @@
+using System.Text.Json;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Micropayments.Wallet;
+
+/// <summary>An EIP-3009 transfer that a token executed.</summary>
+internal sealed record ExecutedTransfer(byte[] From, ulong AmountMicro, ulong BlockNumber);
+
+/// <summary>Reads the outcome of EIP-3009 authorizations from a chain. Methods throw <see cref="IOException"/> if the node fails.</summary>
+internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
+{
+    // Public nodes limit the block range of a log query. An authorization expires long before the last page.
+    private const ulong BlocksPerPage = 500;
+    private const ulong MaxPages = 40;
+    private const int AddressOffset = Keccak256.Size - Secp256k1.AddressSize;
+    private static readonly byte[] UsedTopic = Keccak256.Hash("AuthorizationUsed(address,bytes32)"u8);
+    private static readonly byte[] CanceledTopic = Keccak256.Hash("AuthorizationCanceled(address,bytes32)"u8);
+    private static readonly byte[] TransferTopic = Keccak256.Hash("Transfer(address,address,uint256)"u8);
+
+    /// <summary>Returns whether a nonce was used or canceled as of a confirmed block.</summary>
+    public async Task<bool> IsUsedAsync(EvmBlock block, ReadOnlyMemory<byte> from, byte[] nonce, CancellationToken cancellationToken) =>
+        await node.Confirmed.CallAsync(block, token, TokenCalls.AuthorizationState(from.Span, nonce), cancellationToken) is { Length: Keccak256.Size } word
+            ? word[^1] != 0
+            : throw new IOException($"The node shows no EIP-3009 token at {Hex.Checksummed(token.Span)}. Check chains.json.");
+
+    /// <summary>Returns the hash of the transaction that used or canceled a nonce within a range of blocks.</summary>
+    public async Task<byte[]> FindTransactionAsync(ReadOnlyMemory<byte> from, byte[] nonce, ulong first, ulong last, CancellationToken cancellationToken)
+    {
+        string[][] topics =
+        [
+            [Hex.Encode(UsedTopic), Hex.Encode(CanceledTopic)],
+            [Hex.Encode([.. new byte[AddressOffset], .. from.Span])],
+            [Hex.Encode(nonce)],
+        ];
+        for (var start = first; start <= last && start - first < MaxPages * BlocksPerPage; start += BlocksPerPage)
+        {
+            var filter = new
+            {
+                address = Hex.Encode(token.Span),
+                topics,
+                fromBlock = RpcValue.Format(start),
+                toBlock = RpcValue.Format(Math.Min(last, start + BlocksPerPage - 1)),
+            };
+            if (GetItems(await node.InvokeAsync("eth_getLogs", cancellationToken, filter)) is [var log, ..])
+            {
+                return RpcValue.ReadData(GetMember(log, "transactionHash"), Keccak256.Size);
+            }
+        }
+
+        throw new IOException("The token reports the transfer as executed, but the node has no log of it. Check rpcUrl in chains.json.");
+    }
+
+    /// <summary>Returns a transaction's transfers to an address with a nonce. Nonces are per sender, so there can be several.</summary>
+    public async Task<List<ExecutedTransfer>> ReadAsync(byte[] transaction, byte[] nonce, ReadOnlyMemory<byte> to, CancellationToken cancellationToken)
+    {
+        var receipt = await node.InvokeAsync("eth_getTransactionReceipt", cancellationToken, Hex.Encode(transaction));
+        var logs = GetItems(GetMember(receipt, "logs")).FindAll(log => token.Span.SequenceEqual(RpcValue.ReadData(GetMember(log, "address"))));
+
+        // One transaction can make many transfers. Only the event directly after AuthorizationUsed belongs to the nonce.
+        var transfers = new List<ExecutedTransfer>();
+        foreach (var (used, moved) in logs.Zip(logs.Skip(1)))
+        {
+            if (
+                GetTopics(used) is [var usedTopic, var authorizer, var usedNonce]
+                && GetTopics(moved) is [var movedTopic, var sender, var recipient]
+                && usedTopic.SequenceEqual(UsedTopic)
+                && usedNonce.SequenceEqual(nonce)
+                && movedTopic.SequenceEqual(TransferTopic)
+                && sender.SequenceEqual(authorizer)
+                && to.Span.SequenceEqual(recipient.AsSpan(AddressOffset))
+                && new AbiWords(RpcValue.ReadData(GetMember(moved, "data"), Keccak256.Size)).UInt256(0) is var amount
+                && amount <= Amount.MaxMicroUnits
+            )
+            {
+                transfers.Add(new(sender[AddressOffset..], (ulong)amount, RpcValue.ReadUInt64(GetMember(receipt, "blockNumber"))));
+            }
+        }
+
+        return transfers;
+    }
+
+    /// <summary>Returns a block's timestamp, in Unix seconds.</summary>
+    public async Task<ulong> GetBlockTimeAsync(ulong number, CancellationToken cancellationToken) =>
+        RpcValue.ReadUInt64(GetMember(await node.InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false), "timestamp"));
+
+    private static List<byte[]> GetTopics(JsonElement log) => GetItems(GetMember(log, "topics")).ConvertAll(topic => RpcValue.ReadData(topic, Keccak256.Size));
+
+    private static List<JsonElement> GetItems(JsonElement json) =>
+        json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray()] : throw new IOException("The node returned an invalid value: expected an array.");
+
+    private static JsonElement GetMember(JsonElement json, string name) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member)
+            ? member
+            : throw new IOException($"The node's response is missing '{name}'. The node may be behind.");
+}

@@ -1,0 +1,30 @@
+using Akka.Hosting;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Micropayments.Wallet;
+
+/// <summary>Extension methods that add token transfers and debt payments to a peer.</summary>
+internal static class WalletExtensions
+{
+    /// <summary>Registers <see cref="ActorKeys.TokenTransfers"/> and the <c>debt.*</c> RPC handlers. Register the chains and channels first.</summary>
+    public static AkkaConfigurationBuilder WithTokenTransfers(this AkkaConfigurationBuilder builder) =>
+        builder
+            .WithJournalFormat("hyperspace-wallet", SerializerIds.Wallet, TokenTransferState.Format)
+            .WithLocalSingleton<ActorKeys.TokenTransfers>(TokenTransferActor.Id, (_, registry, resolver) =>
+            {
+                var (chains, nodes, time) = (resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), resolver.GetService<TimeProvider>());
+                var (identity, directory, rpc) = (resolver.GetService<PeerIdentity>(), resolver.GetService<IPeerDirectory>(), resolver.GetService<IRpc>());
+                var accounts = new CreditAccounts(registry);
+                new DebtRpc(chains, nodes, identity, directory, accounts, time).Register(rpc);
+                var sender = new TokenSender(chains, nodes, identity, new ChainSubmitter(registry), time);
+                var debts = new DebtPayer(chains, directory, accounts, rpc);
+                return Supervision.RestartAfterStop(ActorProps.Create(() => new TokenTransferActor(sender, debts)), "wallet", JournalRefusals.Payments);
+            });
+}

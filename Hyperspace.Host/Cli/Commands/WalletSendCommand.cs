@@ -1,0 +1,66 @@
+using System.CommandLine;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace wallet send</c> and <c>hyperspace wallet transfers</c> commands, which need a running peer.</summary>
+internal static class WalletSendCommand
+{
+    public static Command Create()
+    {
+        var transfers = new TransferClient();
+        var address = new Argument<string>("ADDRESS") { Description = "The recipient's address." };
+        var amount = new Argument<string>("AMOUNT") { Description = "The amount, such as 2.50." };
+        var chainName = new Option<string?>("--chain") { Description = "The name of a configured chain (default: the first chain)." };
+        var key = new Option<string?>("--idempotency-key")
+        {
+            Description = "A key of up to 128 characters that makes the command safe to repeat (default: a random key).",
+        };
+        var command = new Command("send", "Send USDC from the wallet to an address.")
+        {
+            address,
+            amount,
+            chainName,
+            key,
+            transfers.Yes,
+            transfers.PasswordFile,
+        };
+        return command.WithHandler(
+            async (parsed, cancellationToken) =>
+            {
+                var to = EvmAddress.Checksummed(WalletPayoutCommand.ParseAddress(parsed.GetValue(address)!));
+                var value = Amount.TryParse(parsed.GetValue(amount), Currency.Usdc, out var valid, out var error) ? valid : throw CommandException.Usage(error);
+                using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
+                var chain = SelectChain(await TransferClient.CallAsync(client, "wallet.get", new WalletGet(), cancellationToken), parsed.GetValue(chainName));
+                var question = $"Send {value.ToDecimalString()} {chain.Currency} to {to} on {chain.Chain} (chain {chain.ChainId})?";
+                var wallet = await transfers.ConfirmAsync(parsed, question, cancellationToken);
+                var order = new TransferOrder(parsed.GetValue(key) ?? TransferClient.CreateId(), chain.ChainId, to, value.MicroUnits);
+                var transfer = await TransferClient.SendAsync(client, order, wallet, cancellationToken);
+                Console.Out.WriteLine(
+                    parsed.GetValue(CommonOptions.Json) ? TransferClient.ToJson(transfer).ToJsonString(JsonText.Plain) : TransferClient.Describe(transfer)
+                );
+                return TransferClient.IsComplete(transfer) ? 0 : 1;
+            }
+        );
+    }
+
+    public static Command CreateList() =>
+        new Command("transfers", "List the wallet's transfers and debt payments with their status.").WithApiCall(
+            (_, client, ct) => client.CallAsync("wallet.transfers", null, ct),
+            result => Print.Table(result, ["status", "amount", "currency", "to", "creditor", "transactionHash", "error"])
+        );
+
+    private static WalletChain SelectChain(WalletSummary wallet, string? name) =>
+        wallet.Chains.FirstOrDefault(chain => name is null || chain.Chain.Equals(name, StringComparison.OrdinalIgnoreCase))
+        ?? throw new CommandException(
+            wallet.Chains.Count == 0
+                ? "No chain is configured. Nothing was sent. Run 'hyperspace wallet fund'."
+                : $"Chain '{name}' is not configured. Nothing was sent. Use one of: {string.Join(", ", wallet.Chains.Select(chain => chain.Chain))}."
+        );
+}
