@@ -139,11 +139,11 @@ public static class LearningExtensions
             resolver.GetService<PeerOptions>().Share
         );
 
-    private static IRunReflector CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system)
+    private static ChatReflector? CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system)
     {
         if (options.Reflector is not { } endpoint)
         {
-            return new OutcomeReflector();
+            return null;
         }
 
         var reflector = new ChatReflector(ModelClients.CreateChatClient(endpoint), time);

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning;
 /// <param name="Trajectories">The dependencies of the actors that store and exchange runs.</param>
 /// <param name="Options">The peer's learning options.</param>
 /// <param name="Reflector">The reflector that derives bullets from the set of stored runs.</param>
-/// <param name="RunReflector">The reflector for this peer's individual runs.</param>
+/// <param name="RunReflector">The reflector for this peer's individual runs, or null if no model is configured.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
 /// <param name="Trust">The source of the weights that rank strangers' lessons, or null to weight all strangers equally.</param>
 /// <param name="Ranker">Orders the bullets of a context by relevance.</param>
@@ -19,7 +19,7 @@ internal sealed record LearningServices(
     TrajectoryServices Trajectories,
     LearningOptions Options,
     IReflector Reflector,
-    IRunReflector RunReflector,
+    IRunReflector? RunReflector,
     IActorRef MemoryBudget,
     ITrust? Trust,
     BulletRanker Ranker

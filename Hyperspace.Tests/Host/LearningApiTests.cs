@@ -180,21 +180,17 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         );
         await ResultAsync("selfImproving.recordTrajectory", Run("credit", "yamux window", 1));
         var context = await ResultAsync("learning.context", ("taskType", "credit"), ("input", "yamux window"));
-        var bullet = Assert.Single(context["bullets"]!.AsArray(), b => b!["text"]!.GetValue<string>() == "Ask for one word.")!;
+        Assert.Single(context["bullets"]!.AsArray(), b => b!["text"]!.GetValue<string>() == "Ask for one word.");
         Assert.Equal("yamux window", Assert.Single(context["exemplars"]!.AsArray())!["input"]!.GetValue<string>());
         var small = await ResultAsync("learning.context", ("taskType", "credit"), ("input", "yamux window"), ("tokenBudget", 8));
         Assert.InRange(small["tokens"]!.GetValue<int>(), 1, 8);
 
         var run = Run("credit", "yamux window", 1, ("contextId", context["contextId"]!.DeepClone()));
         await ResultAsync("selfImproving.recordTrajectory", run);
-        await Eventually.TrueAsync(async () => (await BulletAsync())["helpful"]!.GetValue<int>() == bullet["helpful"]!.GetValue<int>() + 1);
-        var again = (await peer.CallAsync("selfImproving.recordTrajectory", run))["error"]!;
-        Assert.Contains("already been credited with an outcome", again["message"]!.GetValue<string>(), StringComparison.Ordinal);
 
-        async Task<JsonNode> BulletAsync() =>
-            (await ResultAsync("learning.playbook", ("taskType", "credit")))["bullets"]!
-                .AsArray()
-                .Single(b => b!["text"]!.GetValue<string>() == "Ask for one word.")!;
+        // The context is closed after the run is acknowledged.
+        var again = (await Eventually.PollAsync(() => peer.CallAsync("selfImproving.recordTrajectory", run), reply => reply["error"] is not null))["error"]!;
+        Assert.Contains("already been credited with an outcome", again["message"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     [Fact]

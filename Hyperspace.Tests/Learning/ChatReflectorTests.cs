@@ -122,19 +122,15 @@ public class ChatReflectorTests
         Assert.Equal(["One.", "Mail [redacted:email].", "Hidden tag.", "Four."], reflection.Insights.Select(insight => insight.Text));
     }
 
-    [Theory]
-    [InlineData(1.0, BulletEffect.Helpful)]
-    [InlineData(0.0, BulletEffect.Harmful)]
-    [InlineData(0.5, BulletEffect.Neutral)]
-    public void Bullets_not_shown_to_the_model_are_tagged_by_the_run_outcome(double reward, object outcome)
+    [Fact]
+    public void Bullets_not_shown_to_the_model_are_not_rated()
     {
-        var finished = CreateFinishedRun(reward) with { UsedBullets = [.. Enumerable.Range(1, 34).Select(i => Bullets[0] with { Id = $"id{i}" })] };
+        var finished = CreateFinishedRun(1.0) with { UsedBullets = [.. Enumerable.Range(1, 34).Select(i => Bullets[0] with { Id = $"id{i}" })] };
         Assert.DoesNotContain("\"b33\"", ReflectionPrompt.FormatRun(finished), StringComparison.Ordinal);
         var tags = ReflectionResponseParser.Parse(Good, finished, out _)!.Tags;
-        Assert.Equal(finished.UsedBullets.Select(bullet => bullet.Id), tags.Select(tag => tag.BulletId));
+        Assert.Equal(finished.UsedBullets.Take(32).Select(bullet => bullet.Id), tags.Select(tag => tag.BulletId));
         Assert.Equal([BulletEffect.Helpful, BulletEffect.Harmful], tags.Take(2).Select(tag => tag.Effect));
-        Assert.All(tags.Skip(2).Take(30), tag => Assert.Equal(BulletEffect.Neutral, tag.Effect));
-        Assert.Equal([(BulletEffect)outcome, (BulletEffect)outcome], tags.Skip(32).Select(tag => tag.Effect));
+        Assert.All(tags.Skip(2), tag => Assert.Equal(BulletEffect.Neutral, tag.Effect));
         Assert.Null(ReflectionResponseParser.Parse(Good.Replace("b2", "b33", StringComparison.Ordinal), finished, out _));
     }
 

@@ -69,19 +69,10 @@ public class CircleLearningTests
             Assert.DoesNotContain(TaskType, (await peer.CallAsync("node.info"))!.ToJsonString(), StringComparison.Ordinal);
         }
 
-        // The member's run votes for the lesson, which must not keep the lesson alive.
+        // The member votes for the lesson, which must not keep the lesson alive.
         var context = (await member.CallAsync("learning.context", new { taskType = TaskType }))!;
         var lesson = (string)context["bullets"]!.AsArray().Single(bullet => (string)bullet!["text"]! == "Ask once.")!["id"]!;
-        await member.CallAsync(
-            "selfImproving.recordTrajectory",
-            new
-            {
-                taskType = TaskType,
-                steps = new[] { new { name = "note" } },
-                reward = 1,
-                contextId = (string)context["contextId"]!,
-            }
-        );
+        await member.CallAsync("lessons.rate", new { id = lesson, rating = "helpful" });
         await Eventually.PollAsync(
             () => author.CallAsync("learning.playbook", new { taskType = TaskType }),
             playbook => playbook!["bullets"]!.AsArray().Any(bullet => (string)bullet!["id"]! == lesson && (int)bullet["helpful"]! == 1)

@@ -19,7 +19,7 @@ public class ContextActorTests
     private static readonly string Topic = Topics.Trajectories(Runs.TaskType);
 
     [ThoroughFact]
-    public async Task Outcome_credits_exactly_the_issued_context_once_even_after_a_restart()
+    public async Task Outcome_credits_only_the_issued_exemplars_once_even_after_a_restart()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var exemplar = (await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux window"))).TrajectoryId;
@@ -28,7 +28,6 @@ public class ContextActorTests
         Assert.Equal([exemplar], context.Exemplars.Select(run => run.TrajectoryId));
         Assert.True(context.Tokens > 0);
         Assert.StartsWith("ctx_", context.ContextId, StringComparison.Ordinal);
-        var before = await Insight(peer);
 
         await peer.Engine.RestartAsync();
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux windows") with { ContextId = context.ContextId });
@@ -38,7 +37,7 @@ public class ContextActorTests
             (exemplar, 1UL, 1UL),
             (Convert.ToHexStringLower(credits.Credits[0].TrajectoryId.Span), credits.Credits[0].Retrieved, credits.Credits[0].Succeeded)
         );
-        await Until(peer, async () => (await Insight(peer)).Helpful == before.Helpful + 1);
+        Assert.Equal(0UL, (await Insight(peer)).Helpful);
 
         var again = await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = context.ContextId });
         Assert.Contains("already been credited", again.Message, StringComparison.Ordinal);

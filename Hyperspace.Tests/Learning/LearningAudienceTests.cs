@@ -117,14 +117,18 @@ public class LearningAudienceTests
     }
 
     [Fact]
-    public async Task Lessons_and_votes_stay_within_the_audience_of_their_source()
+    public async Task Lessons_stay_within_the_audience_of_their_source()
     {
-        await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
+        await using var model = await StubModel.StartAsync();
+        model.ResponseText = _ => """{"tags":[],"insights":[]}""";
+        var options = new LearningOptions { Reflector = new ModelEndpoint(ModelWire.Ollama, model.Url, "m", null) };
+        await using var peer = await LearningPeer.StartAsync(1, options: options, share: ShareMode.None);
         var (first, second) = (peer.Directory.AddCircle("first").Audience, peer.Directory.AddCircle("second").Audience);
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, [Secret]));
+        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, ["From the first circle."]));
         var context = await GetContextAsync(peer);
         var run = await peer.Ask<TrajectoryRecorded>(Record(Step("search")) with { Audience = second, ContextId = context.ContextId });
-        await Eventually.PollAsync(() => GetContextAsync(peer), next => next.Bullets.Any(bullet => bullet is { Text: Secret, Helpful: 1 }));
+        await Eventually.TrueAsync(() => model.Requests.Count > 0);
+        Assert.DoesNotContain("first circle", model.Requests.Single().Body.ToString(), StringComparison.Ordinal);
 
         var lesson = new TrajectoryCommands.Reflect("another-type", run.TrajectoryId, ["From the second circle."]);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(lesson with { Audience = first })).Code);
@@ -138,7 +142,7 @@ public class LearningAudienceTests
         await Eventually.PollAsync(() => Task.FromResult(peer.Circles.Published.Count), count => count >= 3);
         var sent = peer.Circles.Published.Where(record => record.Type == EnvelopeTypes.PlaybookDelta);
         Assert.Equal(
-            [(first, Secret), (second, "From the second circle.")],
+            [(first, "From the first circle."), (second, "From the second circle.")],
             sent.Select(record => (record.Audience, PlaybookDelta.Parser.ParseFrom(record.Payload.Span).Bullets[0].Text))
         );
     }

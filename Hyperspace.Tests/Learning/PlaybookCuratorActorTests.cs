@@ -99,7 +99,12 @@ public class PlaybookCuratorActorTests
             new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, null!, null!, null!, peer.Access),
             new LearningOptions(),
             new ContrastReflector(),
-            new OutcomeReflector(),
+            new ReflectorActorTests.FakeReflector(finished =>
+                new(
+                    [.. finished.UsedBullets.Select(bullet => new BulletTag(bullet.Id, finished.Run.IsSuccess ? BulletEffect.Helpful : BulletEffect.Harmful))],
+                    []
+                )
+            ),
             ActorRefs.Nobody,
             null,
             null!

@@ -18,36 +18,34 @@ namespace Hyperspace.Tests.Learning;
 public class ReflectorActorTests : LongTimeoutTestKit
 {
     [Theory]
-    [InlineData(1.0, "Helpful")]
-    [InlineData(0.5, "Neutral")]
-    [InlineData(0.0, "Harmful")]
-    public void Without_a_model_the_outcome_is_credited_to_the_used_bullets(double reward, string expected)
+    [InlineData(1.0)]
+    [InlineData(0.0)]
+    public void Without_a_model_a_run_rates_no_lessons(double reward)
     {
-        var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(new OutcomeReflector())));
+        var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(null)));
         var finished = ChatReflectorTests.CreateFinishedRun(reward);
         reflector.Tell(finished, TestActor);
         var reflected = ExpectMsg<PlaybookMessages.ReflectionCompleted>();
         Assert.Equal(finished.Run.Id, reflected.TrajectoryId);
-        Assert.Equal(["id1", "id2", "id3"], reflected.Reflection.Tags.Select(tag => tag.BulletId));
-        Assert.All(reflected.Reflection.Tags, tag => Assert.Equal(expected, tag.Effect.ToString()));
+        Assert.Empty(reflected.Reflection.Tags);
     }
 
     [Fact]
-    public void Model_failure_still_credits_bullets_and_the_warning_omits_the_exception_message()
+    public void Model_failure_rates_no_lessons_and_the_warning_omits_the_exception_message()
     {
         var model = new FakeReflector(_ => throw new InvalidOperationException("sk-secret"));
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(model)));
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
         reflector.Tell(ChatReflectorTests.CreateFinishedRun(1.0), TestActor);
         var messages = new[] { ExpectMsg<object>(), ExpectMsg<object>() };
-        Assert.Equal(BulletEffect.Helpful, messages.OfType<PlaybookMessages.ReflectionCompleted>().Single().Reflection.Tags[0].Effect);
+        Assert.Empty(messages.OfType<PlaybookMessages.ReflectionCompleted>().Single().Reflection.Tags);
         var warning = messages.OfType<Warning>().Single().ToString();
         Assert.Contains("InvalidOperationException", warning, StringComparison.Ordinal);
         Assert.DoesNotContain("sk-secret", warning, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Queue_overflow_rates_the_oldest_runs_by_outcome_and_loses_no_run()
+    public void Queue_overflow_skips_the_oldest_runs_and_completes_every_run()
     {
         var answers = new BlockingCollection<Reflection>();
         var model = new FakeReflector(_ => answers.Take());
@@ -61,16 +59,16 @@ public class ReflectorActorTests : LongTimeoutTestKit
         // The first run is in flight at the model. Only the newest of the remaining runs stay queued.
         var dropped = ReceiveN(3).Cast<PlaybookMessages.ReflectionCompleted>().Select(reflected => reflected.TrajectoryId);
         Assert.Equal(runs.Skip(1).Take(3).Select(run => run.Run.Id), dropped);
-        answers.Add(Reflection.Empty);
+        answers.Add(new Reflection([new("id1", BulletEffect.Helpful)], []));
         var first = ExpectMsg<PlaybookMessages.ReflectionCompleted>();
-        Assert.Equal((runs[0].Run.Id, 0), (first.TrajectoryId, first.Reflection.Tags.Count));
+        Assert.Equal((runs[0].Run.Id, 1), (first.TrajectoryId, first.Reflection.Tags.Count));
 
-        // Stopping the actor flushes the credits of the queued runs.
+        // Stopping the actor completes the queued runs.
         Watch(reflector);
         reflector.Tell(StopEntity.Instance);
         var rest = ReceiveN(ReflectorActor.MaxQueueLength).Cast<PlaybookMessages.ReflectionCompleted>().ToList();
         Assert.Equal(runs.Skip(4).Select(run => run.Run.Id), rest.Select(reflected => reflected.TrajectoryId));
-        Assert.All(rest, reflected => Assert.Equal(3, reflected.Reflection.Tags.Count));
+        Assert.All(rest, reflected => Assert.Empty(reflected.Reflection.Tags));
         ExpectTerminated(reflector);
         answers.CompleteAdding();
     }
@@ -107,7 +105,7 @@ public class ReflectorActorTests : LongTimeoutTestKit
         );
     }
 
-    private sealed class FakeReflector(Func<FinishedRun, Reflection> reflect) : IRunReflector
+    internal sealed class FakeReflector(Func<FinishedRun, Reflection> reflect) : IRunReflector
     {
         public Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken) => Task.FromResult(reflect(finished));
     }

@@ -160,21 +160,11 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         var reported = ReadCounters();
         foreach (var (id, evidence) in reported.Bullets)
         {
-            var credits = storm.Runs.Where(run => run.Bullets.Contains(id)).ToList();
-            foreach (
-                var (counted, operations) in ((ulong, List<LearningStorm.Operation>)[])
-                    [(evidence.Helpful, credits.FindAll(operation => operation.Good)), (evidence.Harmful, credits.FindAll(operation => !operation.Good))]
-            )
-            {
-                Assert.True(counted <= (ulong)operations.Count, $"Bullet {id} was credited {counted} times by only {operations.Count} operations.");
-                if (counted < (ulong)operations.Count(operation => operation.IsAcknowledged))
-                {
-                    return $"Bullet {id} was credited {counted} times, but {operations.Count(operation => operation.IsAcknowledged)} operations "
-                        + $"were acknowledged.";
-                }
-            }
+            var ratings = storm.Operations.Where(operation => operation.Kind == "helped" && operation.Word == id).ToList();
+            Assert.InRange((int)evidence.Helpful, ratings.Count(rating => rating.IsAcknowledged), ratings.Count);
 
-            Assert.Equal(0UL, evidence.Neutral);
+            // Failed runs also received this lesson, and must not have rated it.
+            Assert.Equal(evidence.Helpful, evidence.Total);
         }
 
         if (

@@ -11,7 +11,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 {
     private const string TaskType = "slow";
     private const string Sentence = "Use few words.";
-    private const int Runs = ReflectorActor.MaxQueueLength + 6;
+    private const int Runs = ReflectorActor.MaxQueueLength;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-reflector-");
     private readonly SemaphoreSlim _turns = new(0);
     private StubModel _model = null!;
@@ -19,7 +19,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        // The model tags no bullets. A run that the model reflects on therefore counts as neutral, and a run that is judged by its outcome counts as helpful.
+        // The model tags no bullets, so each run that it analyzes counts as neutral.
         _model = await StubModel.StartAsync();
         (_model.ResponseGate, _model.ResponseText) = (_turns, _ => """{"tags":[],"insights":[]}""");
         await StartAsync();
@@ -70,17 +70,16 @@ public sealed class KilledReflectorTests : IAsyncLifetime
             );
         }
 
-        // The model is processing one run and the newest runs are queued. The older runs overflowed the queue.
-        var judged = (ulong)(Runs - ReflectorActor.MaxQueueLength - 1);
-        await UntilCountedAsync(new BulletEvidence(judged, 0, 0));
+        // The model is processing one run and the other runs are queued.
+        await Eventually.TrueAsync(() => _model.Requests.Count > 0);
         await KillAsync();
 
         _turns.Release(5);
-        await UntilCountedAsync(new BulletEvidence(judged, 0, 5));
+        await UntilCountedAsync(new BulletEvidence(0, 0, 5));
         await KillAsync();
 
         _turns.Release(Runs);
-        await UntilCountedAsync(new BulletEvidence(judged, 0, ReflectorActor.MaxQueueLength + 1));
+        await UntilCountedAsync(new BulletEvidence(0, 0, Runs));
 
         // Runs that the model has already answered are not sent again.
         await KillAsync();
@@ -88,7 +87,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         await _peer.Api.CallAsync("selfImproving.recordTrajectory", Of(new() { ["steps"] = Steps(), ["reward"] = 1 }));
         await Eventually.TrueAsync(() => _model.Requests.Count > asked);
         Assert.Equal(asked + 1, _model.Requests.Count);
-        Assert.Equal(new BulletEvidence(judged, 0, ReflectorActor.MaxQueueLength + 1), await CountedAsync());
+        Assert.Equal(new BulletEvidence(0, 0, Runs), await CountedAsync());
     }
 
     private static JsonArray Steps() => [new JsonObject { ["name"] = "look", ["ok"] = true }];

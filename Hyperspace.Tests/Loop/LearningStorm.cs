@@ -73,7 +73,6 @@ internal sealed class LearningStorm(string provider)
         {
             Capability = capability,
             Good = reward == 1,
-            Bullets = [.. context["bullets"]!.AsArray().Select(bullet => bullet!["id"]!.GetValue<string>())],
             Exemplars = [.. context["exemplars"]!.AsArray().Select(run => run!["trajectoryId"]!.GetValue<string>())],
         };
         await DoAsync(operation, async () => operation.Id = (
@@ -97,6 +96,10 @@ internal sealed class LearningStorm(string provider)
                     stopped
                 )
             )!["trajectoryId"]!.GetValue<string>());
+        var lesson = context["bullets"]![0]!["id"]!.GetValue<string>();
+        await DoAsync(new Operation("helped", lesson), () =>
+            peer.Api.CallAsync("lessons.rate", new JsonObject { ["id"] = lesson, ["rating"] = "helpful" }, stopped)
+        );
     }
 
     private Task VoteAsync(ChildPeer peer, CancellationToken stopped)
@@ -181,8 +184,6 @@ internal sealed class LearningStorm(string provider)
         public string Capability { get; init; } = "";
 
         public bool Good { get; init; }
-
-        public IReadOnlyList<string> Bullets { get; init; } = [];
 
         public IReadOnlyList<string> Exemplars { get; init; } = [];
 

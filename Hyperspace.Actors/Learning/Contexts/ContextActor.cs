@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <summary>
 /// Issues the contexts of one task type. A context is the set of playbook lessons (bullets) and example runs (exemplars) that an agent is given before it
 /// attempts a task. This actor is a persistent child of <see cref="TaskTypeActor"/>. It records each context, so that the agent's success or failure can later
-/// be attributed to those lessons and examples. The playbook stores the success counts for lessons. This actor stores the success counts for examples, signs
+/// be attributed to those examples, and so that a reflector model can rate those lessons. This actor stores the success counts for examples, signs
 /// them and sends them to the audience of each example.
 /// </summary>
 internal sealed class ContextActor : JournaledActor, IWithTimers

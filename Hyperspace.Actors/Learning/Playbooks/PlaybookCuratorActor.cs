@@ -298,18 +298,14 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             return;
         }
 
+        // The model must not see a lesson of another audience, because it could repeat the lesson to the run's audience.
         var audience = finished.Run.Audience;
         var bullets = finished
             .BulletIds.Select(GetPlaybook().Find)
             .OfType<BulletView>()
             .DistinctBy(bullet => bullet.Id)
-            .ToLookup(bullet => audience.IsPrivate || bullet.Audience.IsPublic || bullet.Audience == audience);
-        _reflector.Tell(
-            new FinishedRun(_state.TaskType, Access.RemoveUntrustedResults(finished.Run), [.. bullets[true]])
-            {
-                WithheldBulletIds = [.. bullets[false].Select(bullet => bullet.Id)],
-            }
-        );
+            .Where(bullet => audience.IsPrivate || bullet.Audience.IsPublic || bullet.Audience == audience);
+        _reflector.Tell(new FinishedRun(_state.TaskType, Access.RemoveUntrustedResults(finished.Run), [.. bullets]));
     }
 
     /// <summary>Returns the playbook of own, circle and trusted records. The user vouches for their authors, so reputation does not weight them.</summary>

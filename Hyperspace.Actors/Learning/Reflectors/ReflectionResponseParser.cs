@@ -18,8 +18,8 @@ internal static class ReflectionResponseParser
 
     /// <summary>
     /// Parses a model's analysis of a run. Returns null and sets a reason if the response does not have the requested format. If the model did not rate a
-    /// lesson that was in the prompt, the lesson is rated neutral. Lessons that the run used but the prompt omitted are rated by whether the run succeeded. A
-    /// new lesson is dropped if its text is invalid or its playbook section does not allow free text.
+    /// lesson that was in the prompt, the lesson is rated neutral. Lessons that the prompt omitted are not rated.
+    /// A new lesson is dropped if its text is invalid or its playbook section does not allow free text.
     /// </summary>
     public static Reflection? Parse(string response, FinishedRun finished, out string reason)
     {
@@ -55,11 +55,7 @@ internal static class ReflectionResponseParser
             return null;
         }
 
-        var tagged = finished
-            .UsedBullets.Select(
-                (bullet, i) => new BulletTag(bullet.Id, i < ReflectionPrompt.MaxBullets ? BulletEffect.Neutral : OutcomeReflector.GetEffect(finished.Run))
-            )
-            .ToArray();
+        var tagged = finished.UsedBullets.Take(ReflectionPrompt.MaxBullets).Select(bullet => new BulletTag(bullet.Id, BulletEffect.Neutral)).ToArray();
         foreach (var tag in tags.EnumerateArray())
         {
             var index = FindBulletIndex(GetStringProperty(tag, "bullet"), tagged.Length);
@@ -112,7 +108,7 @@ internal static class ReflectionResponseParser
             : null;
 
     private static int FindBulletIndex(string? label, int count) =>
-        Enumerable.Range(0, Math.Min(count, ReflectionPrompt.MaxBullets)).Where(i => ReflectionPrompt.GetLabel(i) == label).DefaultIfEmpty(-1).First();
+        Enumerable.Range(0, count).Where(i => ReflectionPrompt.GetLabel(i) == label).DefaultIfEmpty(-1).First();
 
     private static BulletEffect? ParseEffect(string? tag) =>
         tag switch

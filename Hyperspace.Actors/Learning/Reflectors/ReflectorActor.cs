@@ -8,22 +8,23 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
 /// Analyzes the finished local runs of one task type, and replies with new playbook lessons and ratings of existing ones. Runs are analyzed one at a time on a
-/// background task. A run goes unanalyzed if the analysis fails, if the actor stops, or if the run is dropped as the oldest in a full queue. The lessons used
-/// in that run are then rated only by whether the run succeeded. Every run therefore produces ratings.
+/// background task. A run goes unanalyzed if the analysis fails, if the actor stops, or if the run is dropped as the oldest in a full queue. Such a run rates
+/// no lessons: its outcome alone does not show which lesson helped.
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor
 {
     /// <summary>The maximum number of queued runs.</summary>
     public const int MaxQueueLength = 16;
 
-    private readonly IRunReflector _reflector;
+    private readonly IRunReflector? _reflector;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Queue<QueuedRun> _queue = new();
     private readonly CancellationTokenSource _stopped = new();
     private QueuedRun? _current;
     private long _skippedCount;
 
-    public ReflectorActor(IRunReflector reflector)
+    /// <param name="reflector">The model, or null if none is configured.</param>
+    public ReflectorActor(IRunReflector? reflector)
     {
         _reflector = reflector;
         Receive<FinishedRun>(OnRunFinished);
@@ -48,6 +49,12 @@ internal sealed class ReflectorActor : HandlerActor
 
     private void OnRunFinished(FinishedRun finished)
     {
+        if (_reflector is null)
+        {
+            Reply(new QueuedRun(finished, Sender), null);
+            return;
+        }
+
         _queue.Enqueue(new QueuedRun(finished, Sender));
         if (_queue.Count > MaxQueueLength)
         {
@@ -56,8 +63,7 @@ internal sealed class ReflectorActor : HandlerActor
             if (long.IsPow2(_skippedCount))
             {
                 _log.Warning(
-                    "Runs of task type {0} arrive faster than the model can analyze them. "
-                        + "So far, {1} runs were not analyzed and were rated by their outcome alone.",
+                    "Runs of task type {0} arrive faster than the model can analyze them. So far, {1} runs were not analyzed.",
                     finished.TaskType,
                     _skippedCount
                 );
@@ -80,11 +86,11 @@ internal sealed class ReflectorActor : HandlerActor
         var stopped = _stopped.Token;
         try
         {
-            return new ReflectionFinished(await Task.Run(() => _reflector.ReflectAsync(finished, stopped), stopped).ConfigureAwait(false), null);
+            return new ReflectionFinished(await Task.Run(() => _reflector!.ReflectAsync(finished, stopped), stopped).ConfigureAwait(false), null);
         }
         catch (Exception e)
         {
-            // Catch everything: a model can fail in unforeseen ways, and no failure may prevent a run from crediting its bullets.
+            // Catch everything: a model can fail in unforeseen ways, and no failure may block the queue.
             return new ReflectionFinished(null, ModelHttp.DescribeFailure(e));
         }
     }
@@ -93,11 +99,7 @@ internal sealed class ReflectorActor : HandlerActor
     {
         if (done.Failure is not null)
         {
-            _log.Warning(
-                "The model failed to analyze a run of task type {0}, so the run was rated by its outcome alone. Reason: {1}",
-                _current!.Run.TaskType,
-                done.Failure
-            );
+            _log.Warning("The model failed to analyze a run of task type {0}, so the run rates no lessons. Reason: {1}", _current!.Run.TaskType, done.Failure);
         }
 
         Reply(_current!, done.Reflection);
@@ -105,12 +107,8 @@ internal sealed class ReflectorActor : HandlerActor
         StartNext();
     }
 
-    private static void Reply(QueuedRun queued, Reflection? analysis)
-    {
-        var (reflection, run) = (analysis ?? OutcomeReflector.Reflect(queued.Run), queued.Run.Run);
-        var withheld = queued.Run.WithheldBulletIds.Select(id => new BulletTag(id, OutcomeReflector.GetEffect(run)));
-        queued.ReplyTo.Tell(new PlaybookMessages.ReflectionCompleted(reflection with { Tags = [.. reflection.Tags, .. withheld] }, run.Id, run.Audience));
-    }
+    private static void Reply(QueuedRun queued, Reflection? analysis) =>
+        queued.ReplyTo.Tell(new PlaybookMessages.ReflectionCompleted(analysis ?? Reflection.Empty, queued.Run.Run.Id, queued.Run.Run.Audience));
 
     private sealed record QueuedRun(FinishedRun Run, IActorRef ReplyTo);
 
