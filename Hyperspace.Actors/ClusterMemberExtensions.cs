@@ -51,6 +51,7 @@ public static class ClusterMemberExtensions
                     options.DailyLimitMicro,
                     options.RefundsFailedCalls,
                     options.ChannelDepositMicro,
+                    options.Deposits,
                     options.VoucherWindow,
                     options.ChainId,
                     .. options.Chains.SelectMany(chain =>

@@ -156,11 +156,14 @@ public sealed record PeerOptions
     /// <summary>The maximum amount that this peer pays per UTC day over all interfaces, in micro-USDC.</summary>
     public ulong DailyLimitMicro { get; init; } = 5_000_000;
 
+    /// <summary>The limits on escrow deposits.</summary>
+    public DepositOptions Deposits { get; init; } = new();
+
     /// <summary>Whether to refund the price of a call when the tool fails, subject to per-payer limits.</summary>
     public bool RefundsFailedCalls { get; init; } = true;
 
     /// <summary>
-    /// The deposit that this peer declares when it opens a payment channel, in micro-USDC. If the payee offers less credit than this amount, the deposit is
+    /// The deposit that this peer declares when it opens a credit channel, in micro-USDC. If the payee offers less credit than this amount, the deposit is
     /// reduced to match.
     /// </summary>
     public ulong ChannelDepositMicro { get; init; } = 5_000_000;

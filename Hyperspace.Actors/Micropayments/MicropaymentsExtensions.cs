@@ -93,7 +93,13 @@ public static class MicropaymentsExtensions
                         timeouts,
                         static () => RandomNumberGenerator.GetBytes(32),
                         resolver.GetService<DailyQuotas>().Spending
-                    );
+                    )
+                    {
+                        Deposits = resolver.GetService<PeerOptions>().Deposits,
+                        IsStranger = resolver.GetService<DailyQuotas>().IsStranger,
+                        Chains = resolver.GetService<IChains>(),
+                        Nodes = resolver.GetService<IEvmNodes>(),
+                    };
                     return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
                 },
                 EntityExtensions.CreateIdExtractor<IPayerChannelMessage>(message => message.ChannelKey.ToString())

@@ -10,7 +10,7 @@ internal static class PaymentsScenario
     private const int ChannelConcurrency = 64;
 
     /// <summary>The names of the parts that can be run individually.</summary>
-    public static IReadOnlyList<string> PartNames { get; } = ["verify", "shop", "channel", "stream"];
+    public static IReadOnlyList<string> PartNames { get; } = ["verify", "shop", "channel", "stream", "funded"];
 
     /// <summary>Runs the named parts, or all parts if none are named.</summary>
     public static async Task<FigureReport> RunAsync(IReadOnlyList<string> only, TimeSpan duration, Action<string> progress, CancellationToken cancellationToken)
@@ -114,6 +114,12 @@ internal static class PaymentsScenario
                     )
                 );
             }
+        }
+
+        if (IsSelected("funded"))
+        {
+            progress("paid calls on a funded channel");
+            figures.AddRange(await FundedFigures.MeasureAsync(cancellationToken));
         }
 
         return new FigureReport(figures);

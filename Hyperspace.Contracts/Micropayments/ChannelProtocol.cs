@@ -216,6 +216,9 @@ public sealed record PayerChannelView(
 
     /// <summary>The total that the payee refunded for failed calls. This amount is excluded from the amount paid.</summary>
     public Amount CallRefunds { get; init; }
+
+    /// <summary>The problem that delays a deposit or its return, with the remedy, or null if there is none.</summary>
+    public string? Problem { get; init; }
 }
 
 /// <summary>

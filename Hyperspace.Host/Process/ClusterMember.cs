@@ -159,7 +159,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             ? "This process runs a different build than the leader. This process will join the cluster once both run the same build."
         : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
             ? "This process and the leader differ in at least one of these settings: --chains, --max-credit, --stranger-credit, "
-                + "--stranger-calls, --daily-limit, --profile or the refund policy for "
+                + "--stranger-calls, --daily-limit, the deposit options, --profile or the refund policy for "
                 + "failed calls. Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
             ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."

@@ -49,7 +49,9 @@ public class ChannelOnChainTests
         Expect<PayerChannelView>(await channels.Ask<object>(new PayerChannelCommands.Close(ChannelPair.Key), Timeout));
         await Eventually.TrueAsync(async () =>
             Assert.Single((await payer.Get<ActorKeys.Channels>().Ask<ChannelTotals>(new GetChannelTotals(), EngineFixture.Timeout)).Paying).Phase
-            == ChannelPhase.Closed
+                == ChannelPhase.Closed
+            && Assert.Single((await payee.Get<ActorKeys.Channels>().Ask<ChannelTotals>(new GetChannelTotals(), EngineFixture.Timeout)).Receiving).Phase
+                == ChannelPhase.Closed
         );
         var paid = Assert.Single((await payer.Get<ActorKeys.Channels>().Ask<ChannelTotals>(new GetChannelTotals(), EngineFixture.Timeout)).Paying);
         var received = Assert.Single((await payee.Get<ActorKeys.Channels>().Ask<ChannelTotals>(new GetChannelTotals(), EngineFixture.Timeout)).Receiving);

@@ -115,7 +115,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
 
     private void OnChecked(Checked found)
     {
-        var escrows = _chains.All.Where(chain => chain.Escrow is not null).Select(chain => chain.ChainId).ToHashSet();
+        var escrows = _chains.All.Where(chain => chain.Escrow is not null || chain.UsesBatchEscrow).Select(chain => chain.ChainId).ToHashSet();
         var (begun, refusal) = _state.Decide(found.Begin, found.Channel, escrows, _time.GetUtcNow());
         if (begun is null)
         {

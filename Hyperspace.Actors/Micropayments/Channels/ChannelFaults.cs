@@ -20,6 +20,12 @@ internal static class ChannelFaults
     /// <summary>The fault point after the payee has responded to a close request and before the payer persists the response.</summary>
     public const string PayerCloseAnswered = "payer.close-answered";
 
+    /// <summary>The fault point after the payer's withdrawal request is final on chain.</summary>
+    public const string PayerWithdrawalStarted = "payer.withdrawal-started";
+
+    /// <summary>The fault point after the payer's withdrawal is final on chain and before the payer persists the close.</summary>
+    public const string PayerWithdrawalFinished = "payer.withdrawal-finished";
+
     /// <summary>The fault point after the payee has verified a voucher and before the payee persists the voucher.</summary>
     public const string PayeeAccepting = "payee.accepting";
 

@@ -34,6 +34,11 @@ internal static class ChannelJournal
                 e => new() { ChannelKey = e.ChannelKey.ToString() },
                 m => new(ChannelKey.Parse(m.ChannelKey))
             )
+            .Map<ChannelListEvents.DepositReserved, Journal.DepositReserved>(
+                "deposit-reserved:1",
+                e => new() { ChannelKey = e.ChannelKey.ToString(), AmountMicro = e.AmountMicro },
+                m => new(ChannelKey.Parse(m.ChannelKey), m.AmountMicro)
+            )
             .Map<ChannelListEvents.PayeeAdmitted, Journal.PayeeAdmitted>(
                 "payee-admitted:1",
                 e =>

@@ -101,6 +101,21 @@ internal static class ChannelLimits
     /// <summary>The maximum number of relay requests per minute from all strangers together. Each request causes several requests to the RPC node.</summary>
     public const int MaxRelayRequestsPerMinute = 30;
 
+    /// <summary>The validity of a deposit's authorization. Payments to the payee fail for this long if the deposit cannot reach the chain.</summary>
+    public static readonly TimeSpan DepositLifetime = TimeSpan.FromMinutes(5);
+
+    /// <summary>The time after a failed deposit during which a payer uses credit instead.</summary>
+    public static readonly TimeSpan DepositBackoff = TimeSpan.FromMinutes(30);
+
+    /// <summary>The minimum interval at which payments on credit check whether the wallet can now cover a deposit.</summary>
+    public static readonly TimeSpan BalanceCheckInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>The minimum interval at which payments on credit check again for a usable escrow.</summary>
+    public static readonly TimeSpan OfferCheckInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>The maximum time that a payee has to acknowledge a deposit or to close a channel before the payer reclaims the deposit.</summary>
+    public static readonly TimeSpan MaxPayeeTimeout = TimeSpan.FromHours(1);
+
     /// <summary>The minimum number of writes between snapshots.</summary>
     public const int SnapshotEvery = 500;
 

@@ -59,6 +59,7 @@ internal sealed partial class ChannelListActor : JournaledActor
                 .PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}"))
         );
         RegisterCreditHandlers();
+        RegisterDepositHandlers(options.Deposits.TotalMicro);
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 

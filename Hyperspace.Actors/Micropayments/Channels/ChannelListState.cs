@@ -11,6 +11,9 @@ internal static class ChannelListEvents
     /// <summary>An outgoing channel was added to the channel list.</summary>
     public sealed record PayerListed(ChannelKey ChannelKey);
 
+    /// <summary>The part of the total deposit limit that is reserved for a payee changed. Zero means that no escrow holds a deposit for the payee.</summary>
+    public sealed record DepositReserved(ChannelKey ChannelKey, ulong AmountMicro);
+
     /// <summary>
     /// An incoming channel was accepted, and its deposit was reserved against the payer's credit limit. Nothing is reserved if an escrow holds the deposit.
     /// </summary>
@@ -136,6 +139,8 @@ internal sealed partial record ChannelListState
         {
             case ChannelListEvents.PayerListed e:
                 return this with { PayerKeys = PayerKeys.Add(e.ChannelKey) };
+            case ChannelListEvents.DepositReserved e:
+                return this with { Deposits = SetOrRemove(Deposits, e.ChannelKey, e.AmountMicro) };
             case ChannelListEvents.PayeeAdmitted e:
                 return WithPayeeChannel(e.ChannelId, e.PayerPeerId, e.Deposit, isOpen: true);
             case ChannelListEvents.PayeeReleased e:

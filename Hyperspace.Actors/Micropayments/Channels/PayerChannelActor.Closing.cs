@@ -157,12 +157,16 @@ internal sealed partial class PayerChannelActor
         if (State is { IsClosing: true, Terms: { } terms, InFlight.IsEmpty: true } && _isReconciled && !_isCallingClose)
         {
             _isCallingClose = true;
-            RefuseWaiting(
-                new Refusal(
-                    ErrorCodes.ChannelNotFound,
-                    "The payment channel is closing. Try again after it has closed. A new channel will then be opened automatically."
-                )
-            );
+            if (!State.Funded)
+            {
+                RefuseWaiting(
+                    new Refusal(
+                        ErrorCodes.ChannelNotFound,
+                        "The payment channel is closing. Try again after it has closed. A new channel will then be opened automatically."
+                    )
+                );
+            }
+
             CallCloseAsync(State.Payee, State.CurrentChannel).PipeTo(Self, failure: e => new CloseReplied(null, e.Message));
         }
     }
@@ -183,7 +187,7 @@ internal sealed partial class PayerChannelActor
     {
         var (id, reply) = (ChannelIds.ToId(ChannelIds.Compute(response.Replaced.Terms)), response.Response.Reply);
         PayerChannelView View() => State.GetHistory().Channels.First(c => c.ChannelId == id);
-        if (reply?.Standing is { } standing && PayerChannelState.DecideClosed(response.Replaced, standing) is { } closed)
+        if (!response.Replaced.Funded && reply?.Standing is { } standing && PayerChannelState.DecideClosed(response.Replaced, standing) is { } closed)
         {
             var sender = Sender;
             Commit(State.FindReplaced(id) is null ? null : closed, () => sender.Tell(View()), sender.Tell);
@@ -199,14 +203,10 @@ internal sealed partial class PayerChannelActor
                     $"The payee refused to close the channel: {Truncate(reply.RefusedMessage)}"
                 ),
 
-                // The close is pending on chain. Reply now, and poll the payee until the close is final.
+                // The close is pending on chain, where the deposit checks detect its end.
                 _ => View() with { Phase = ChannelPhase.Closing },
             }
         );
-        if (reply is { RefusedCode.Length: 0 })
-        {
-            Timers.StartSingleTimer(id, new PayerChannelCommands.Close(State.ChannelKey, id), ChannelLimits.CloseRetryDelay);
-        }
     }
 
     /// <summary>
@@ -217,6 +217,12 @@ internal sealed partial class PayerChannelActor
     {
         var final = channel.GetFinalMicro(0, 0);
         var (reply, failure) = await _payer.Payees.CloseAsync(payee, _signer.Sign(channel.Terms, final), channel.CallRefundsMicro).ConfigureAwait(false);
+        if (channel.Funded && reply is { RefusedCode: ErrorCodes.ChannelNotFound })
+        {
+            // The payee can refund only a deposit that it knows of. The next attempt closes the channel.
+            await _payer.Payees.OpenAsync(payee, channel.Terms, _payer.Identity.Binding, funded: true).ConfigureAwait(false);
+        }
+
         if (
             reply is { RefusedCode: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher, Standing: { Known: true } standing }
             && channel.GetFinalMicro(Math.Max(standing.SpentMicro, standing.SettledMicro), standing.CallRefundsMicro) is var corrected
@@ -235,6 +241,12 @@ internal sealed partial class PayerChannelActor
         ChannelFaults.Hit(ChannelFaults.PayerCloseAnswered);
         if (State is not { IsOpen: true, InFlight.IsEmpty: true })
         {
+            return;
+        }
+
+        if (State.Funded && response.Reply is { } reply)
+        {
+            OnFundedCloseReplied(reply);
             return;
         }
 
@@ -265,7 +277,12 @@ internal sealed partial class PayerChannelActor
             return;
         }
 
-        // The close is pending on chain or the payee is unreachable. Retry in the background.
+        if (response.Reply is null)
+        {
+            RefuseWaiting(new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee. Nothing was signed. Try again. {response.Failure}"));
+        }
+
+        // The close is pending or the payee is unreachable. Retry in the background.
         ReplyToAll(
             _closeWaiters,
             response.Reply is null
@@ -276,6 +293,22 @@ internal sealed partial class PayerChannelActor
                 : State.ToView()
         );
         ScheduleRetry(new RetryClose());
+    }
+
+    /// <summary>Handles the payee's response for a funded channel. The channel keeps closing, even after a rejection, until the escrow shows the end.</summary>
+    private void OnFundedCloseReplied(ChannelReply reply)
+    {
+        if (State.IsCurrentChannel(reply.Standing) && reply.Standing.Closed)
+        {
+            BeginReclaiming();
+            Self.Tell(new CheckDeposit());
+        }
+
+        if (State.IsClosing)
+        {
+            ReplyToAll(_closeWaiters, State.ToView());
+            ScheduleRetry(new RetryClose());
+        }
     }
 
     private static void ReplyToAll(List<IActorRef> waiting, object reply)

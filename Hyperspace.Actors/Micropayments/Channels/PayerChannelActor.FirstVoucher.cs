@@ -46,6 +46,7 @@ internal sealed partial class PayerChannelActor
         {
             if (
                 _firstVoucher == FirstVoucherPhase.Ended
+                || MayDeposit
                 || (_firstVoucher == FirstVoucherPhase.Unlisted && State.Terms is not null)
                 || State.DecideOpeningVoucher(pay, _payer.Identity.Wallet.Address.Span, _payer.NewSalt(), _payer.DepositMicro) is not (var proposed, { } issue)
             )

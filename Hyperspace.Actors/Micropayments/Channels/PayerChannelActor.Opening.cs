@@ -18,16 +18,12 @@ internal sealed partial class PayerChannelActor
     {
         Command(AfterReconciliation<PayerChannelCommands.Open>(Open));
         Command<TermsReceived>(Propose);
-        Command<CreditReceived>(credit =>
-        {
-            _isOpening = false;
-            ProcessQueue(credit);
-        });
-        Command<Opened>(_ =>
+        Command<CreditReceived>(OnCreditReceived);
+        Command<Opened>(opened =>
         {
             ChannelFaults.Hit(ChannelFaults.PayerOpenAnswered);
             _retryAfter = TimeSpan.Zero;
-            Commit(new PayerChannelEvents.Confirmed(), () => CompleteOpening(State.ToView()), CompleteOpening);
+            Commit(new PayerChannelEvents.Confirmed(opened.TransactionHash), () => CompleteOpening(State.ToView()), CompleteOpening);
         });
         Command<OpenFailed>(OnOpenFailed);
         Command<RetryOpening>(_ => ResumeOpening());
@@ -43,22 +39,42 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    private async Task<IOpeningResult> GetCreditAsync(PayerChannelCommands.Pay pay) =>
-        await _payer.Payees.GetTermsAsync(State.Payee, pay.Terms.Currency, pay.Terms.ChainId).ConfigureAwait(false) switch
-        {
-            ({ } reply, _) => new CreditReceived(reply.Credit),
-            (null, var failure) => new OpenFailed(PayeeClient.Explain(failure!, "ask the payee how much credit is available"), IsRefusedByPayee: false),
-        };
-
-    /// <summary>Funds the first queued payment, either by topping up the deposit or by opening a channel. Returns a refusal if neither is possible.</summary>
+    /// <summary>Funds the first queued payment with credit. Returns a refusal if that is not possible.</summary>
     private Refusal? OpenOrTopUp(PayerChannelCommands.Pay pay, CreditReceived credit)
     {
+        // A funded channel gives way to credit only if funds are lacking, not because of one expensive call or an unreachable node.
+        if (State.Funded && credit.Obstacle is { Code: not ErrorCodes.PaymentOverDeposit } obstacle)
+        {
+            return obstacle;
+        }
+
         var (evt, refusal) = State.DecideOpenOrTopUp(pay, credit.Credit, _payer.Identity.Wallet.Address.Span, _payer.NewSalt(), _payer.DepositMicro);
         if (refusal is not null)
         {
-            return refusal;
+            var remedy = credit.Obstacle?.Message ?? "To pay from a deposit instead, run 'hyperspace wallet fund'.";
+            return refusal.Code == ErrorCodes.PaymentOverDeposit && _payer.IsStranger(State.Payee)
+                ? refusal with
+                {
+                    Message = $"{refusal.Message} {remedy}",
+                }
+                : refusal;
         }
 
+        if (evt is PayerChannelEvents.ClosingBegun)
+        {
+            Commit(evt, ResumeClosing, _ => { });
+        }
+        else
+        {
+            BeginOpenOrTopUp(evt);
+        }
+
+        return null;
+    }
+
+    /// <summary>Persists and executes a proposal or a top-up while payments wait. A null event resumes the pending top-up.</summary>
+    private void BeginOpenOrTopUp(object? evt)
+    {
         _isOpening = true;
         if (evt is PayerChannelEvents.Proposed)
         {
@@ -69,8 +85,6 @@ internal sealed partial class PayerChannelActor
             _isAutoTopUp = true;
             Commit(evt, ResumeTopUp, CompleteAutoTopUp);
         }
-
-        return null;
     }
 
     /// <summary>
@@ -105,6 +119,7 @@ internal sealed partial class PayerChannelActor
     private async Task<IOpeningResult> GetTermsAsync(PayerChannelCommands.Open open) =>
         await _payer.Payees.GetTermsAsync(State.Payee, open.Deposit.Currency.Code, open.ChainId ?? 0).ConfigureAwait(false) switch
         {
+            ({ Terms: not null, Binding: not null } reply, _) when open.ChainId is not null => await SelectEscrowAsync(open, reply).ConfigureAwait(false),
             ({ Terms: { } terms, Binding: { } binding } reply, _) => new TermsReceived(open, terms, binding, reply.Credit),
             ({ } refused, _) => new OpenFailed(
                 new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to provide payment terms: {Truncate(refused.RefusedMessage)}"),
@@ -112,6 +127,20 @@ internal sealed partial class PayerChannelActor
             ),
             (null, var failure) => new OpenFailed(PayeeClient.Explain(failure!, "get the payment terms from the payee"), IsRefusedByPayee: false),
         };
+
+    private async Task<IOpeningResult> SelectEscrowAsync(PayerChannelCommands.Open open, ChannelTermsReply reply)
+    {
+        if (reply.Escrows.Count == 0)
+        {
+            // Earlier versions name their escrow only in the terms.
+            reply.Escrows.Add(reply.Terms);
+        }
+
+        var selected = await new DepositPlanner(_payer, _registry).SelectAsync(open.ChannelKey, reply, open.Deposit.MicroUnits).ConfigureAwait(false);
+        return selected.Value is { Offer: { } offer }
+            ? new TermsReceived(open, offer, reply.Binding, reply.Credit)
+            : new OpenFailed(selected.Refusal!, IsRefusedByPayee: false);
+    }
 
     private void Propose(TermsReceived received)
     {
@@ -129,34 +158,28 @@ internal sealed partial class PayerChannelActor
         }
         else
         {
-            Commit(proposed, CallOpen, CompleteOpening);
+            Commit(proposed!.Funded ? proposed with { ValidBefore = NewDepositExpiry } : proposed, CallOpen, CompleteOpening);
         }
     }
 
     private void CallOpen()
     {
-        var (list, key, terms, funded) = (_registry.Get<ActorKeys.Channels>(), State.ChannelKey, State.Terms!, State.Funded);
-        OpenAsync(list, key, terms, funded)
-            .PipeTo(Self, failure: e => new OpenFailed(
-                new Refusal(ErrorCodes.Internal, $"The channel could not be opened. Nothing was signed. Try again. Reason: {e.Message}"),
-                IsRefusedByPayee: false
-            ));
+        var list = _registry.Get<ActorKeys.Channels>();
+        (State.Funded ? OpenFundedAsync(list, State) : OpenAsync(list, State.ChannelKey, State.Terms!)).PipeTo(Self, failure: e => new OpenFailed(
+            new Refusal(ErrorCodes.Internal, $"The channel could not be opened. Nothing was signed. Try again. Reason: {e.Message}"),
+            IsRefusedByPayee: false
+        ));
     }
 
-    private async Task<IOpeningResult> OpenAsync(IActorRef list, ChannelKey key, ChannelTerms terms, bool funded)
+    private async Task<IOpeningResult> OpenAsync(IActorRef list, ChannelKey key, ChannelTerms terms)
     {
         if (await ListAsync(list, key).ConfigureAwait(false) is { } unlisted)
         {
             return unlisted;
         }
 
-        if (funded && await DepositAsync(terms, key.PayeePeerId, 0, terms.DepositMicro).ConfigureAwait(false) is { Refusal: { } unfunded } result)
-        {
-            return new OpenFailed(unfunded, IsRefusedByPayee: false, IsUnfunded: result.IsFailed);
-        }
-
         ChannelFaults.Hit(ChannelFaults.PayerFunded);
-        return await _payer.Payees.OpenAsync(key.PayeePeerId, terms, _payer.Identity.Binding, funded).ConfigureAwait(false) switch
+        return await _payer.Payees.OpenAsync(key.PayeePeerId, terms, _payer.Identity.Binding, funded: false).ConfigureAwait(false) switch
         {
             ({ Standing: { Known: true, Open: true } }, _) => new Opened(),
             ({ } refused, _) => new OpenFailed(
@@ -170,19 +193,65 @@ internal sealed partial class PayerChannelActor
         };
     }
 
-    private Task<EscrowResult> DepositAsync(ChannelTerms terms, string payee, ulong depositMicro, ulong newDepositMicro) =>
-        _payer.Escrows.Find(terms)?.DepositAsync(EscrowTarget.FromTerms(terms, payee), depositMicro, newDepositMicro, NativeEscrow.NoExpiry)
-        ?? Task.FromResult(Escrows.NotConfigured(terms));
+    private async Task<IOpeningResult> OpenFundedAsync(IActorRef list, PayerChannelState state)
+    {
+        if (await ListAsync(list, state.ChannelKey).ConfigureAwait(false) is { } unlisted)
+        {
+            return unlisted;
+        }
+
+        var deposit = await DepositAsync(state).ConfigureAwait(false);
+        if (deposit.Refusal is { } unfunded)
+        {
+            return new OpenFailed(unfunded, IsRefusedByPayee: false, deposit);
+        }
+
+        ChannelFaults.Hit(ChannelFaults.PayerFunded);
+        var (reply, failure) = await AnnounceDepositAsync(
+                () => _payer.Payees.OpenAsync(state.Payee, state.Terms!, _payer.Identity.Binding, funded: true),
+                response => response.Standing is null
+            )
+            .ConfigureAwait(false);
+        return reply is { Standing: { Known: true, Open: true } }
+            ? new Opened(deposit.TransactionHash)
+            : new OpenFailed(Unacknowledged(reply?.RefusedMessage, failure), IsRefusedByPayee: reply?.Standing is not null, deposit);
+    }
+
+    private static Refusal Unacknowledged(string? rejection, string? failure) =>
+        new(
+            rejection is null ? ErrorCodes.PeerUnreachable : ErrorCodes.ChannelRefused,
+            "The deposit is in the escrow, but the payee has not accepted it. Nothing was paid. This peer retries, and then reclaims the deposit. "
+                + Truncate(rejection ?? failure ?? "")
+        );
 
     private void OnOpenFailed(OpenFailed failed)
     {
-        if (State.Funded && !State.IsOpen && !failed.IsUnfunded)
+        var isUnfunded = failed.Deposit is { IsFailed: true };
+        if (isUnfunded)
         {
-            // The deposit is in the escrow or may be soon, so retry until the payee opens the channel.
+            PauseDeposits(failed.Refusal);
+        }
+
+        if (failed.Deposit is { Refusal: null } deposit && (failed.IsRefusedByPayee || State.IsIdleFor(PayeeTimeout, Now)))
+        {
+            Commit(
+                State.DecideUnacknowledged(deposit.TransactionHash),
+                () =>
+                {
+                    CompleteOpening(failed.Refusal);
+                    ResumeClosing();
+                },
+                CompleteOpening
+            );
+        }
+        else if (State.Funded && !State.IsOpen && !isUnfunded)
+        {
+            // The deposit is in the escrow or may be soon, so the channel must not be forgotten.
+            SetProblem($"The channel to {State.Payee} is not open yet. {failed.Refusal.Message}");
             CompleteOpening(failed.Refusal);
             ScheduleRetry(new RetryOpening());
         }
-        else if ((failed.IsRefusedByPayee || failed.IsUnfunded) && State.Terms is not null)
+        else if ((failed.IsRefusedByPayee || isUnfunded) && State.Terms is not null)
         {
             Commit(new PayerChannelEvents.Withdrawn(), () => CompleteOpening(failed.Refusal), CompleteOpening);
         }
@@ -212,12 +281,9 @@ internal sealed partial class PayerChannelActor
 
     private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit) : IOpeningResult;
 
-    /// <summary>A message that reports how much credit the payee extends to this peer. The amount is null if the payee did not report one.</summary>
-    private sealed record CreditReceived(PeerCredit? Credit) : IOpeningResult;
+    private sealed record Opened(string? TransactionHash = null) : IOpeningResult;
 
-    private sealed record Opened : IOpeningResult;
-
-    private sealed record OpenFailed(Refusal Refusal, bool IsRefusedByPayee, bool IsUnfunded = false) : IOpeningResult;
+    private sealed record OpenFailed(Refusal Refusal, bool IsRefusedByPayee, EscrowResult? Deposit = null) : IOpeningResult;
 
     private sealed record RetryOpening : INotInfluenceReceiveTimeout;
 }

@@ -32,6 +32,11 @@ internal sealed partial class PayerChannelActor
     private void Raise(MeteringCommands.Raise raise)
     {
         var (raised, refusal) = State.Decide(raise);
+        if (refusal?.Code == ErrorCodes.PaymentOverDeposit && TryTopUpFor(raise))
+        {
+            return;
+        }
+
         if (raised is null)
         {
             Sender.Tell(refusal);
@@ -328,6 +333,15 @@ internal sealed partial class PayerChannelActor
         if (resolved.Accepted)
         {
             ConfirmOpening(resolved.RequestId);
+        }
+        else if (State is { Funded: true, IsClosing: false, Terms: { } terms })
+        {
+            QueryClosedAsync(State).PipeTo(Self, failure: _ => new ClosureReported(terms, IsClosed: false));
+        }
+        else
+        {
+            // The payee's credit allowance may be used up.
+            _nextFundingCheck = default;
         }
 
         EndOpening(resolved.RequestId);

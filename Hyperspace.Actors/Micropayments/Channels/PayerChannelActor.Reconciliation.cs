@@ -73,6 +73,7 @@ internal sealed partial class PayerChannelActor
         using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
         var reported = reply.Channels.Take(ChannelLimits.MaxChannelsReported).ToList();
         reply.Channels.Clear();
+        string? closingHash = null;
         foreach (var channel in reported)
         {
             if (!state.RequiresEscrowCheck(channel))
@@ -98,6 +99,15 @@ internal sealed partial class PayerChannelActor
             if (state.ApplyEscrowState(channel, escrowChannel) is { } verified)
             {
                 reply.Channels.Add(verified);
+                if (state.IsCurrentChannel(verified.Standing) && verified.Standing.Closed)
+                {
+                    closingHash = await FindLastTransactionAsync(channel.Terms).ConfigureAwait(false);
+                }
+                else if (state.IsCurrentChannel(verified.Standing) && state.Funded && verified.Standing.DepositMicro == state.ToppingUpMicro)
+                {
+                    // The pending top-up completes by itself, because it must still notify the payee and record its transaction.
+                    verified.Standing.DepositMicro = state.DepositMicro;
+                }
             }
         }
 
@@ -107,7 +117,7 @@ internal sealed partial class PayerChannelActor
             .ConfigureAwait(false);
         return listed is Refusal refusal
             ? new ChannelsReported(query, null, refusal with { Code = ErrorCodes.PeerUnreachable })
-            : new ChannelsReported(query, reply, null);
+            : new ChannelsReported(query, reply, null, closingHash);
     }
 
     private void OnChannelsReported(ChannelsReported reported)
@@ -150,7 +160,13 @@ internal sealed partial class PayerChannelActor
         }
 
         var missingEvents = State.Reconcile(reply.Channels, reply.Binding, _payer.Identity.Wallet.Address);
-        if (missingEvents is not null)
+        if (missingEvents?.Events is [PayerChannelEvents.Closed] or [PayerChannelEvents.ClosingBegun, PayerChannelEvents.Closed])
+        {
+            missingEvents = new([
+                .. missingEvents.Events.Select(e => e is PayerChannelEvents.Closed closed ? closed with { TransactionHash = reported.ClosingHash } : e),
+            ]);
+        }
+        else if (missingEvents is not null)
         {
             Log.Warning(
                 "The journal of {0} was missing payments or channels. They were recovered from proof that the payee provided. "
@@ -166,7 +182,7 @@ internal sealed partial class PayerChannelActor
             CommitDeferred(new PayerChannelEvents.Withdrawn());
         }
 
-        ResumePostponed(new CreditReceived(reply.Credit));
+        ResumePostponed(MayDeposit ? null : new CreditReceived(reply.Credit));
     }
 
     /// <summary>Resumes the queries, commands and payments that were postponed until the payer had checked its records against the payee's.</summary>
@@ -234,5 +250,6 @@ internal sealed partial class PayerChannelActor
     /// A message that carries the payee's list of channels, so that the payer can compare the list with its own records. The reply in the message is null if
     /// the list could not be fetched.
     /// </summary>
-    private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, Refusal? Failure) : INotInfluenceReceiveTimeout;
+    private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, Refusal? Failure, string? ClosingHash = null)
+        : INotInfluenceReceiveTimeout;
 }

@@ -33,7 +33,7 @@ internal sealed partial class PayerChannelActor
         {
             var sender = Sender;
             _topUpWaiters.Add(sender);
-            Commit(begun, ResumeTopUp, refused =>
+            Commit(begun is not null && State.Funded ? begun with { ValidBefore = NewDepositExpiry } : begun, ResumeTopUp, refused =>
             {
                 _topUpWaiters.Remove(sender);
                 sender.Tell(refused);
@@ -54,19 +54,18 @@ internal sealed partial class PayerChannelActor
 
     private async Task<TopUpReplied> CallTopUpAsync(string payee, ChannelTerms terms, PayerChannelState state)
     {
-        if (state.Funded && await DepositAsync(terms, payee, state.DepositMicro, state.ToppingUpMicro).ConfigureAwait(false) is { Refusal: { } refusal } result)
+        var deposit = state.Funded ? await DepositAsync(state).ConfigureAwait(false) : null;
+        if (deposit?.Refusal is not null)
         {
-            return result.IsFailed
-                ? new TopUpReplied(new ChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message }, null)
-                : new TopUpReplied(null, refusal.Message);
+            return new TopUpReplied(null, null) { Deposit = deposit };
         }
 
-        var (reply, failure) = await _payer.Payees.TopUpAsync(payee, ChannelIds.Compute(terms), state.ToppingUpMicro).ConfigureAwait(false);
-
-        // The escrow deposit is authoritative. If the payee has not seen it yet, retry instead of treating the reply as a refusal.
-        return state.Funded && !(reply is { Standing: { } standing } && standing.DepositMicro >= state.ToppingUpMicro)
-            ? new TopUpReplied(null, failure ?? reply?.RefusedMessage)
-            : new TopUpReplied(reply, failure);
+        var (reply, failure) = await AnnounceDepositAsync(
+                () => _payer.Payees.TopUpAsync(payee, ChannelIds.Compute(terms), state.ToppingUpMicro),
+                response => state.Funded && response.RefusedCode == ErrorCodes.ChannelRefused
+            )
+            .ConfigureAwait(false);
+        return new TopUpReplied(reply, failure) { Deposit = deposit };
     }
 
     private void OnTopUp(TopUpReplied response)
@@ -83,46 +82,84 @@ internal sealed partial class PayerChannelActor
         if (State.ToppingUpMicro == 0)
         {
             // Reconciliation completed the top-up in the meantime.
-            ReplyToAll(_topUpWaiters, State.ToView());
-            CompleteAutoTopUp(State.ToView());
+            ReplyToTopUp(State.ToView());
             return;
         }
 
-        if (response.Reply is null)
+        if (response.Reply?.Standing is { Known: true } standing && standing.DepositMicro >= State.ToppingUpMicro)
+        {
+            EndTopUp(new PayerChannelEvents.TopUpEnded(State.ToppingUpMicro, response.Deposit?.TransactionHash), null);
+        }
+        else if (response.Deposit is { } deposit)
+        {
+            OnEscrowTopUpFailed(response, deposit);
+        }
+        else if (response.Reply is { } refused)
+        {
+            EndTopUp(
+                new PayerChannelEvents.TopUpEnded(State.DepositMicro),
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to increase the deposit: {Truncate(refused.RefusedMessage)}")
+            );
+        }
+        else
         {
             // The payee may have applied the top-up, so retry until the payee confirms or rejects it.
-            var unreachable = new Refusal(
-                ErrorCodes.PeerUnreachable,
-                $"Could not reach the payee to increase the deposit. The request will be retried automatically. {response.Failure}"
+            ReplyToTopUp(
+                new Refusal(
+                    ErrorCodes.PeerUnreachable,
+                    $"Could not reach the payee to increase the deposit. The request will be retried automatically. {response.Failure}"
+                )
             );
-            ReplyToAll(_topUpWaiters, unreachable);
-            CompleteAutoTopUp(unreachable);
             ScheduleRetry(new RetryTopUp());
-            return;
         }
+    }
 
+    private void OnEscrowTopUpFailed(TopUpReplied response, EscrowResult deposit)
+    {
+        var refusal = deposit.Refusal ?? Unacknowledged(response.Reply?.RefusedMessage, response.Failure);
+        if (deposit.IsFailed)
+        {
+            PauseDeposits(refusal);
+            EndTopUp(new PayerChannelEvents.TopUpEnded(State.DepositMicro), refusal);
+        }
+        else if (deposit.Refusal is null && (response.Reply?.RefusedCode == ErrorCodes.ChannelNotFound || State.IsIdleFor(PayeeTimeout, Now)))
+        {
+            EndTopUp(State.DecideUnacknowledged(deposit.TransactionHash), refusal);
+        }
+        else
+        {
+            SetProblem($"The top-up of the channel to {State.Payee} is not complete. {refusal.Message}");
+            ReplyToTopUp(refusal);
+            ScheduleRetry(new RetryTopUp());
+        }
+    }
+
+    private void EndTopUp(object ended, Refusal? refusal)
+    {
         _retryAfter = TimeSpan.Zero;
-        var raised = response.Reply.Standing is { Known: true } standing && standing.DepositMicro >= State.ToppingUpMicro;
-        var refusal = new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to increase the deposit: {Truncate(response.Reply.RefusedMessage)}");
         Commit(
-            new PayerChannelEvents.TopUpEnded(raised ? State.ToppingUpMicro : State.DepositMicro),
+            ended,
             () =>
             {
-                ReplyToAll(_topUpWaiters, raised ? State.ToView() : refusal);
-                CompleteAutoTopUp(raised ? State.ToView() : refusal);
+                ReplyToTopUp(refusal ?? (object)State.ToView());
                 ProcessQueue();
+                ResumeClosing();
             },
-            failed =>
-            {
-                ReplyToAll(_topUpWaiters, failed);
-                CompleteAutoTopUp(failed);
-            }
+            ReplyToTopUp
         );
+    }
+
+    private void ReplyToTopUp(object outcome)
+    {
+        ReplyToAll(_topUpWaiters, outcome);
+        CompleteAutoTopUp(outcome);
     }
 
     private sealed record TopUpReplied(ChannelReply? Reply, string? Failure)
     {
         public ChannelId? ChannelId { get; init; }
+
+        public EscrowResult? Deposit { get; init; }
     }
 
     private sealed record RetryTopUp : INotInfluenceReceiveTimeout;

@@ -58,11 +58,13 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         RegisterFirstVoucherHandlers();
         RegisterTopUpHandlers();
         RegisterCloseHandlers();
+        RegisterReclaimHandlers();
     }
 
     protected override int TrackedRequestCount => State.Requests.Count;
 
-    protected override bool IsIdle => State.InFlight.IsEmpty && _waiting.Count == 0 && !_isOpening && !State.IsClosing && State.ToppingUpMicro == 0;
+    protected override bool IsIdle =>
+        State.InFlight.IsEmpty && _waiting.Count == 0 && !_isOpening && !State.IsClosing && State.ToppingUpMicro == 0 && !State.HasDeposit;
 
     protected override void PostStop()
     {
@@ -124,6 +126,12 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
             QueryPayee(requestId);
         }
 
+        if (State.HasDeposit)
+        {
+            Self.Tell(new DepositCommands.Resume(State.ChannelKey));
+            ScheduleDepositCheck(expectsChange: State.IsClosing || State.IdleSince == 0);
+        }
+
         ResumeOpening();
         ResumeTopUp();
         ResumeClosing();
@@ -134,6 +142,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     {
         ChannelFaults.HitAfter(evt);
         RefundSpending(evt);
+        MonitorDeposit(evt);
         if (evt is PayerChannelEvents.Confirmed)
         {
             Log.Info("Outgoing channel opened: {0}", State.ChannelKey);
@@ -142,7 +151,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
     private void Pay(PayerChannelCommands.Pay pay, IActorRef sender)
     {
-        switch (State.Decide(pay))
+        switch (Decide(pay))
         {
             case PayDecision.Issue issue when _isReconciled && _waiting.Count == 0 && !_isOpening && _payer.Spending.TryTake(pay.Price.MicroUnits):
                 PersistAndReply(issue, pay, sender);
@@ -164,6 +173,11 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
                 StartSweeping();
                 ProcessQueue();
+                if (State is { Funded: true, IsClosing: true } && _waiting.Count == 1)
+                {
+                    Commit(null, ResumeClosing, _ => { });
+                }
+
                 break;
         }
     }
@@ -171,6 +185,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     /// <param name="credit">The credit that the payee has just reported, or null if the payee has not been queried.</param>
     private void ProcessQueue(CreditReceived? credit = null)
     {
+        ResumeRaises();
         if (IsReconciliationDue)
         {
             if (!TryOpenWithVouchers())
@@ -183,7 +198,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
         while (!_isOpening && _waiting.TryPeek(out var pay, out var sender))
         {
-            switch (State.Decide(pay))
+            switch (credit is null ? Decide(pay) : State.Decide(pay))
             {
                 case PayDecision.Wait:
                     return;
@@ -191,20 +206,19 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                     _isOpening = true;
                     CallOpen();
                     return;
+                case PayDecision.QueryCredit when credit is null && MayDeposit && !_payer.Spending.Covers(pay.Price.MicroUnits):
+                    // A payment above the daily limit must not cause a deposit.
+                    RefillSpending(pay);
+                    return;
                 case PayDecision.QueryCredit when credit is null:
-                    _isOpening = true;
-                    GetCreditAsync(pay)
-                        .PipeTo(Self, failure: e => new OpenFailed(
-                            new Refusal(
-                                ErrorCodes.Internal,
-                                $"Could not ask the payee how much credit is available. Nothing was signed. Try again. Reason: {e.Message}"
-                            ),
-                            IsRefusedByPayee: false
-                        ));
+                    QueryFunding(pay.Price.MicroUnits);
                     return;
                 case PayDecision.QueryCredit when OpenOrTopUp(pay, credit) is { } refusal:
                     _waiting.TryTake(out _, out _);
                     sender.Tell(refusal);
+
+                    // The obstacle may not apply to the price of the next payment.
+                    credit = credit.Obstacle is null ? credit : null;
                     break;
                 case PayDecision.QueryCredit:
                     return;
@@ -258,6 +272,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
     private void RefuseWaiting(Refusal refusal)
     {
+        RefuseRaises(refusal);
         while (_waiting.TryTake(out _, out var sender))
         {
             sender.Tell(refusal);
@@ -278,7 +293,11 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         {
             sender.Tell(
                 State.InFlight.IsEmpty
-                    ? new Refusal(ErrorCodes.Timeout, $"The payment for {pay.RequestId} timed out in the queue and was not signed. Try again.")
+                    ? new Refusal(
+                        ErrorCodes.Timeout,
+                        $"The payment for {pay.RequestId} timed out in the queue and was not signed. Try again."
+                            + (State.Funded ? $" {State.Problem ?? "The channel is waiting for a transaction on chain."}" : "")
+                    )
                     : new Refusal(
                         ErrorCodes.PaymentPending,
                         $"The payment for {pay.RequestId} was not signed because {State.InFlight.Count} earlier payments to this payee are still in "

@@ -13,10 +13,17 @@ internal static class PayerChannelEvents
     /// <param name="PayeePeerId">The payee's peer ID.</param>
     /// <param name="Terms">The channel's terms, including the deposit.</param>
     /// <param name="Funded">Whether the deposit is transferred to the escrow first.</param>
-    public sealed record Proposed(string PayeePeerId, ChannelTerms Terms, bool Funded = false);
+    /// <param name="ValidBefore">The expiry of the deposit's authorization, in Unix seconds, or 0 if there is none.</param>
+    public sealed record Proposed(string PayeePeerId, ChannelTerms Terms, bool Funded = false, ulong ValidBefore = 0);
 
-    /// <summary>The payee opened the proposed channel.</summary>
-    public sealed record Confirmed;
+    /// <summary>The proposed channel exists: the payee opened it, or the escrow holds a deposit that must be reclaimed.</summary>
+    public sealed record Confirmed(string? TransactionHash = null);
+
+    /// <summary>A funded channel was checked for the first time since its last progress. Its timeouts start at this time, in Unix seconds.</summary>
+    public sealed record IdleObserved(ulong At);
+
+    /// <summary>The withdrawal delay has passed. From now on, an empty record in the escrow means that the deposit was withdrawn.</summary>
+    public sealed record WithdrawalMatured;
 
     /// <summary>The proposed channel was abandoned because it could not be opened. The payee accepted no voucher for it.</summary>
     public sealed record Withdrawn;
@@ -69,10 +76,10 @@ internal static class PayerChannelEvents
     /// The payer started to increase the channel's deposit to the specified amount. The increase is sent to the payee, and also to the escrow if the channel
     /// uses one.
     /// </summary>
-    public sealed record TopUpBegun(ulong DepositMicro);
+    public sealed record TopUpBegun(ulong DepositMicro, ulong ValidBefore = 0);
 
     /// <summary>A top-up finished, and the channel's deposit is now the specified amount. The deposit is unchanged if the payee refused the top-up.</summary>
-    public sealed record TopUpEnded(ulong DepositMicro);
+    public sealed record TopUpEnded(ulong DepositMicro, string? TransactionHash = null);
 
     /// <summary>The channel started closing. Only the final voucher can still be signed.</summary>
     public sealed record ClosingBegun;
@@ -81,10 +88,10 @@ internal static class PayerChannelEvents
     public sealed record ClosingRefused(string Reason);
 
     /// <summary>The channel was closed. The payee received the settled amount, and the rest of the deposit was refunded.</summary>
-    public sealed record Closed(ulong SettledMicro, ulong RefundedMicro);
+    public sealed record Closed(ulong SettledMicro, ulong RefundedMicro, string? TransactionHash = null);
 
     /// <summary>An earlier channel, already replaced by a newer one, was closed. See also the <see cref="Closed"/> event.</summary>
-    public sealed record EarlierClosed(ChannelId ChannelId, ulong SettledMicro, ulong RefundedMicro);
+    public sealed record EarlierClosed(ChannelId ChannelId, ulong SettledMicro, ulong RefundedMicro, string? TransactionHash = null);
 }
 
 /// <summary>The payer's record of a request, kept once the payee has accepted or rejected the payment for it.</summary>
@@ -102,7 +109,7 @@ internal sealed record PayerRequest(ulong PriceMicro, ulong CumulativeMicro, boo
     public ulong CostMicro => PriceMicro - UnchargedMicro - RefundedMicro;
 }
 
-/// <summary>A channel that is no longer used for payments, because it was closed or its deposit was used up. A newer channel can replace it.</summary>
+/// <summary>A channel that is no longer used for payments, because it was closed or a newer channel replaced it.</summary>
 /// <param name="Terms">The channel's terms.</param>
 /// <param name="SignedMicro">The cumulative amount of the highest voucher.</param>
 /// <param name="AcceptedMicro">The amount that is confirmed as paid.</param>

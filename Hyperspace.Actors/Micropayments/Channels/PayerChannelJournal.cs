@@ -21,10 +21,17 @@ internal static class PayerChannelJournal
                         PayeePeerId = e.PayeePeerId,
                         Terms = e.Terms.ToByteString(),
                         Funded = e.Funded,
+                        ValidBefore = e.ValidBefore,
                     },
-                m => new(m.PayeePeerId, ChannelTerms.Parser.ParseFrom(m.Terms), m.Funded)
+                m => new(m.PayeePeerId, ChannelTerms.Parser.ParseFrom(m.Terms), m.Funded, m.ValidBefore)
             )
-            .Map<PayerChannelEvents.Confirmed, Journal.ChannelConfirmed>("channel-confirmed:1", _ => new(), _ => new())
+            .Map<PayerChannelEvents.Confirmed, Journal.ChannelConfirmed>(
+                "channel-confirmed:1",
+                e => new() { TransactionHash = e.TransactionHash ?? "" },
+                m => new(ChannelJournal.NullIfEmpty(m.TransactionHash))
+            )
+            .Map<PayerChannelEvents.IdleObserved, Journal.IdleObserved>("idle-observed:1", e => new() { At = e.At }, m => new(m.At))
+            .Map<PayerChannelEvents.WithdrawalMatured, Journal.WithdrawalMatured>("withdrawal-matured:1", _ => new(), _ => new())
             .Map<PayerChannelEvents.Withdrawn, Journal.ChannelWithdrawn>("channel-withdrawn:1", _ => new(), _ => new())
             .Map<PayerChannelEvents.VoucherIssued, Journal.VoucherIssued>("voucher-issued:1", ToMessage, ToRecord)
             .Map<PayerChannelEvents.Resolved, Journal.PaymentResolved>(
@@ -73,8 +80,16 @@ internal static class PayerChannelJournal
             .Map<PayerChannelEvents.RefundAwaited, Journal.RefundAwaited>("refund-awaited:1", ToMessage, ToRecord)
             .Map<PayerChannelEvents.RefundDenied, Journal.RefundDenied>("refund-denied:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
             .Map<PayerChannelEvents.Abandoned, Journal.CallAbandoned>("call-abandoned:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
-            .Map<PayerChannelEvents.TopUpBegun, Journal.TopUpBegun>("top-up-begun:1", e => new() { DepositMicro = e.DepositMicro }, m => new(m.DepositMicro))
-            .Map<PayerChannelEvents.TopUpEnded, Journal.TopUpEnded>("top-up-ended:1", e => new() { DepositMicro = e.DepositMicro }, m => new(m.DepositMicro))
+            .Map<PayerChannelEvents.TopUpBegun, Journal.TopUpBegun>(
+                "top-up-begun:1",
+                e => new() { DepositMicro = e.DepositMicro, ValidBefore = e.ValidBefore },
+                m => new(m.DepositMicro, m.ValidBefore)
+            )
+            .Map<PayerChannelEvents.TopUpEnded, Journal.TopUpEnded>(
+                "top-up-ended:1",
+                e => new() { DepositMicro = e.DepositMicro, TransactionHash = e.TransactionHash ?? "" },
+                m => new(m.DepositMicro, ChannelJournal.NullIfEmpty(m.TransactionHash))
+            )
             .Map<PayerChannelEvents.ClosingBegun, Journal.PayerClosingBegun>("payer-closing-begun:1", _ => new(), _ => new())
             .Map<PayerChannelEvents.ClosingRefused, Journal.PayerClosingRefused>(
                 "payer-closing-refused:1",
@@ -83,8 +98,14 @@ internal static class PayerChannelJournal
             )
             .Map<PayerChannelEvents.Closed, Journal.PayerClosed>(
                 "payer-closed:1",
-                e => new() { SettledMicro = e.SettledMicro, RefundedMicro = e.RefundedMicro },
-                m => new(m.SettledMicro, m.RefundedMicro)
+                e =>
+                    new()
+                    {
+                        SettledMicro = e.SettledMicro,
+                        RefundedMicro = e.RefundedMicro,
+                        TransactionHash = e.TransactionHash ?? "",
+                    },
+                m => new(m.SettledMicro, m.RefundedMicro, ChannelJournal.NullIfEmpty(m.TransactionHash))
             )
             .Map<PayerChannelEvents.EarlierClosed, Journal.EarlierClosed>(
                 "earlier-closed:1",
@@ -94,8 +115,9 @@ internal static class PayerChannelJournal
                         ChannelId = e.ChannelId.Value,
                         SettledMicro = e.SettledMicro,
                         RefundedMicro = e.RefundedMicro,
+                        TransactionHash = e.TransactionHash ?? "",
                     },
-                m => new(new(m.ChannelId), m.SettledMicro, m.RefundedMicro)
+                m => new(new(m.ChannelId), m.SettledMicro, m.RefundedMicro, ChannelJournal.NullIfEmpty(m.TransactionHash))
             )
             .Map<PayerChannelSnapshot, Journal.PayerSnapshot>("payer-snapshot:1", ToMessage, ToRecord);
 
@@ -135,6 +157,9 @@ internal static class PayerChannelJournal
             DepositMicro = state.DepositMicro,
             ToppingUpMicro = state.ToppingUpMicro,
             Closing = state.IsClosing,
+            ValidBefore = state.ValidBefore,
+            IdleSince = state.IdleSince,
+            WithdrawalMatured = state.IsWithdrawalMatured,
             Forgot = state.Requests.HasEvicted,
             AwaitedRefunds = { state.AwaitedRefunds.Select(a => ToMessage(new PayerChannelEvents.RefundAwaited(a.Key, a.Value))) },
             LastPaid = { state.LastPaid.Select(ToMessage) },
@@ -188,6 +213,9 @@ internal static class PayerChannelJournal
                 DepositMicro = m.DepositMicro > 0 ? m.DepositMicro : terms?.DepositMicro ?? 0,
                 ToppingUpMicro = m.ToppingUpMicro,
                 IsClosing = m.Closing,
+                ValidBefore = m.ValidBefore,
+                IdleSince = m.IdleSince,
+                IsWithdrawalMatured = m.WithdrawalMatured,
                 IsOpen = m.Open,
                 SignedMicro = m.SignedMicro,
                 AcceptedMicro = m.AcceptedMicro,

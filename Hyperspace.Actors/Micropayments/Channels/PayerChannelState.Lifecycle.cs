@@ -1,3 +1,5 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -42,7 +44,8 @@ internal sealed partial record PayerChannelState
                         + $"{ToAmount(limitMicro)}. Open the channel with a smaller budget, or fund it with an on-chain deposit."
                 )
             ),
-            _ => (Propose(ChannelKey, terms, payer, random, open.Deposit.MicroUnits, funded: open.ChainId is not null), null),
+            _ when open.ChainId is null => (new(Payee, CreateTerms(ChannelKey, terms, payer, random, open.Deposit.MicroUnits)), null),
+            _ => (new(Payee, CreateFundedTerms(ChannelKey, terms, payer, random, open.Deposit.MicroUnits), Funded: true), null),
         };
     }
 
@@ -64,6 +67,29 @@ internal sealed partial record PayerChannelState
                     + "This peer will sign no more vouchers for the payee. Use another provider."
             ),
             _ => null,
+        };
+
+    /// <summary>Creates the terms of a channel in the escrow that a payee offers. The terms are not validated.</summary>
+    public static ChannelTerms CreateFundedTerms(ChannelKey key, PaymentTerms offer, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro)
+    {
+        var terms = CreateTerms(key, offer, payer, random, depositMicro);
+        (terms.Domain, terms.Receiver, terms.WithdrawDelaySeconds) = (offer.Domain, offer.Receiver, offer.WithdrawDelaySeconds);
+        terms.AuthorizedSigner = offer.Domain == (uint)ChannelDomain.Batch ? terms.Payer : terms.AuthorizedSigner;
+        return terms;
+    }
+
+    private static ChannelTerms CreateTerms(ChannelKey key, PaymentTerms terms, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
+        new()
+        {
+            Payer = ByteString.CopyFrom(payer),
+            Payee = terms.Payee,
+            Token = terms.Token,
+            Salt = ByteString.CopyFrom(ChannelIds.CreateSalt(key, random)),
+            AuthorizedSigner = ByteString.CopyFrom(new byte[Secp256k1.AddressSize]),
+            Escrow = terms.Escrow,
+            ChainId = terms.ChainId,
+            DepositMicro = depositMicro,
+            Currency = terms.Currency,
         };
 
     // Replacing a channel that is being funded would leave its deposit untracked in the escrow.

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
@@ -16,7 +15,7 @@ internal sealed partial record PayerChannelState
     /// Its salt is derived from 32 random bytes.
     /// </summary>
     public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
-        Propose(pay.ChannelKey, pay.Terms, payer, random, depositMicro, funded: false);
+        new(pay.ChannelKey.PayeePeerId, CreateTerms(pay.ChannelKey, pay.Terms, payer, random, depositMicro));
 
     public PayDecision Decide(PayerChannelCommands.Pay pay)
     {
@@ -49,10 +48,13 @@ internal sealed partial record PayerChannelState
 
         if (IsClosing)
         {
-            return Refuse(
-                ErrorCodes.ChannelNotFound,
-                "The payment channel is closing. Try again after it has closed. A new channel will then be opened automatically."
-            );
+            // A funded channel closes without a command, so the payment waits for the next channel.
+            return Funded && !pay.IsDepositOnly
+                ? new PayDecision.Wait()
+                : Refuse(
+                    ErrorCodes.ChannelNotFound,
+                    "The payment channel is closing. Try again after it has closed. A new channel will then be opened automatically."
+                );
         }
 
         if (InFlight.Count >= EffectiveWindow)
@@ -60,12 +62,11 @@ internal sealed partial record PayerChannelState
             return new PayDecision.Wait();
         }
 
+        // A payment carries the payee's credit terms. A funded channel has the terms of an escrow instead.
         var sameTerms =
             Terms is not null
             && Terms.Payee.Equals(pay.Terms.Payee)
-            && Terms.Token.Equals(pay.Terms.Token)
-            && Terms.Escrow.Equals(pay.Terms.Escrow)
-            && Terms.ChainId == pay.Terms.ChainId;
+            && (Funded || (Terms.Token.Equals(pay.Terms.Token) && Terms.Escrow.Equals(pay.Terms.Escrow) && Terms.ChainId == pay.Terms.ChainId));
         if (IsOpeningWithVouchers)
         {
             // A rejected opening is never repeated under the same channel ID, because a delayed voucher would become valid.
@@ -131,8 +132,8 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Decides how to fund a payment after the payee has reported the available credit. The options are to increase the current channel's deposit or to propose
-    /// a new channel. Returns either the event to persist or a refusal. Returns neither if the deposit is already being increased.
+    /// Decides how to fund a payment after the payee has reported the available credit. The options are to increase a credit channel's deposit, to propose a
+    /// credit channel, or to close an exhausted funded channel first. Returns either the event to persist or a refusal, or neither during a top-up.
     /// </summary>
     /// <param name="pay">The payment to cover.</param>
     /// <param name="reportedCredit">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
@@ -166,8 +167,8 @@ internal sealed partial record PayerChannelState
         }
 
         var increase = Math.Min(Math.Max(missing, depositMicro), credit.RoomMicro);
-        return isTopUp
-            ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null)
+        return Funded ? (new PayerChannelEvents.ClosingBegun(), null)
+            : isTopUp ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null)
             : (Propose(pay, payer, random, increase), null);
     }
 
@@ -294,31 +295,6 @@ internal sealed partial record PayerChannelState
         return terms.MaxCreditMicro - Math.Min(taken, terms.MaxCreditMicro);
     }
 
-    private static PayerChannelEvents.Proposed Propose(
-        ChannelKey key,
-        PaymentTerms terms,
-        ReadOnlySpan<byte> payer,
-        ReadOnlySpan<byte> random,
-        ulong depositMicro,
-        bool funded
-    ) =>
-        new(
-            key.PayeePeerId,
-            new ChannelTerms
-            {
-                Payer = ByteString.CopyFrom(payer),
-                Payee = terms.Payee,
-                Token = terms.Token,
-                Salt = ByteString.CopyFrom(ChannelIds.CreateSalt(key, random)),
-                AuthorizedSigner = ByteString.CopyFrom(new byte[Secp256k1.AddressSize]),
-                Escrow = terms.Escrow,
-                ChainId = terms.ChainId,
-                DepositMicro = depositMicro,
-                Currency = terms.Currency,
-            },
-            funded
-        );
-
     private Refusal InsufficientCredit(PayerChannelCommands.Pay pay, PeerCredit credit)
     {
         var remaining = IsOpen && DepositMicro > AcceptedMicro ? DepositMicro - AcceptedMicro : 0;
@@ -385,7 +361,8 @@ internal sealed partial record PayerChannelState
             ? new Refusal(ErrorCodes.ChannelRefused, "The payee's terms are invalid: each address must be 20 bytes. Discover the peer again.")
             : null;
 
-    private static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding) =>
+    /// <summary>Returns a refusal unless the binding proves that the payee owns the wallet in the terms.</summary>
+    public static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding) =>
         IdentityBindings.Verify(binding, out var reason) is { } bound
         && bound.Peer.ToString() == payeePeerId
         && bound.Address.Span.SequenceEqual(terms.Payee.Span)

@@ -68,6 +68,14 @@ internal sealed partial record PayerChannelState
         (standing.OnChain, standing.Open, standing.Closed) = (true, standing.Open && !escrowChannel.Finalized, escrowChannel.Finalized);
         standing.DepositMicro = (ulong)UInt128.Min(escrowChannel.Deposit, Amount.MaxMicroUnits);
         standing.SettledMicro = (ulong)UInt128.Min(escrowChannel.Settled, Amount.MaxMicroUnits);
+        if (reported.Terms.Domain == (uint)ChannelDomain.Batch)
+        {
+            // This escrow never finalizes a channel, so a pending top-up can still arrive. A refund lowers its deposit.
+            standing.Closed = reported.Standing.Closed && escrowChannel.Deposit == escrowChannel.Settled && ToppingUpMicro == 0;
+            standing.Closing |= reported.Standing.Closed;
+            standing.DepositMicro = Math.Max(standing.DepositMicro, escrowChannel.RefundNonce > 0 ? reported.Terms.DepositMicro : 0);
+        }
+
         return new ProvenChannel { Terms = reported.Terms, Standing = standing };
     }
 
@@ -213,7 +221,7 @@ internal sealed partial record PayerChannelState
         && terms.Payer.Span.SequenceEqual(payer)
         && terms.Payee.Span.SequenceEqual(payee)
         && ChannelIds.GetSigner(terms).SequenceEqual(payer)
-        && terms.Domain == (uint)ChannelDomain.Native
+        && (terms.Domain == (uint)ChannelDomain.Native || (terms.Domain == (uint)ChannelDomain.Batch && standing.OnChain))
         && terms.Currency == ChannelKey.Currency.Code
         && terms.DepositMicro <= standing.DepositMicro
         && standing.DepositMicro <= Amount.MaxMicroUnits

@@ -91,11 +91,15 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             {
                 Terms = e.Terms,
                 Funded = e.Funded,
+                ValidBefore = e.ValidBefore,
+                IdleSince = 0,
                 DepositMicro = e.Terms.DepositMicro,
                 SignedMicro = 0,
                 Vouchers = 0,
             },
-            PayerChannelEvents.Confirmed => this with { IsOpen = true },
+            PayerChannelEvents.Confirmed => this with { IsOpen = true, IdleSince = 0 },
+            PayerChannelEvents.IdleObserved e => this with { IdleSince = e.At },
+            PayerChannelEvents.WithdrawalMatured => this with { IsWithdrawalMatured = true },
             PayerChannelEvents.Withdrawn when EarlierChannels is [.., { IsClosed: false } last] => this with
             {
                 Terms = last.Terms,
@@ -120,6 +124,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             {
                 InFlight = InFlight.SetItem(e.RequestId, inFlight with { PriceMicro = inFlight.PriceMicro + e.ByMicro, CumulativeMicro = e.CumulativeMicro }),
                 InFlightMicro = InFlightMicro + e.ByMicro,
+                IdleSince = 0,
                 SignedMicro = Math.Max(SignedMicro, e.CumulativeMicro),
                 Vouchers = Vouchers + 1,
             },
@@ -127,6 +132,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             {
                 InFlight = InFlight.Remove(e.RequestId),
                 InFlightMicro = InFlightMicro - inFlight.PriceMicro,
+                IdleSince = e.Accepted && !IsClosing ? 0 : IdleSince,
                 AcceptedMicro = Math.Max(e.HeldMicro, AcceptedMicro + (e.Accepted ? GetCost(e, inFlight) : 0)),
                 Contradictions = Contradictions + (e.HeldMicro > 0 ? 1 : 0),
                 LastPaid = e.Accepted && inFlight.SessionId is not null ? AppendLastPaid(new(e.RequestId, inFlight.SessionId)) : LastPaid,
@@ -148,9 +154,9 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             {
                 Abandoned = (Abandoned.Count < ChannelLimits.MaxAwaitedRefunds ? Abandoned : Abandoned.RemoveAt(0)).Add(e.RequestId),
             },
-            PayerChannelEvents.TopUpBegun e => this with { ToppingUpMicro = e.DepositMicro },
-            PayerChannelEvents.TopUpEnded e => this with { ToppingUpMicro = 0, DepositMicro = e.DepositMicro },
-            PayerChannelEvents.ClosingBegun => this with { IsClosing = true },
+            PayerChannelEvents.TopUpBegun e => this with { ToppingUpMicro = e.DepositMicro, ValidBefore = e.ValidBefore, IdleSince = 0 },
+            PayerChannelEvents.TopUpEnded e => this with { ToppingUpMicro = 0, DepositMicro = e.DepositMicro, IdleSince = 0 },
+            PayerChannelEvents.ClosingBegun => this with { IsClosing = true, IdleSince = 0 },
             PayerChannelEvents.ClosingRefused => this with { IsClosing = false },
             PayerChannelEvents.Closed e => Retire(isClosed: true, e.SettledMicro) with
             {
@@ -189,6 +195,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             Opening = Terms is not null && !IsOpen,
             ToppingUpTo = ToppingUpMicro > 0 ? ToAmount(ToppingUpMicro) : null,
             OnChain = Funded,
+            Problem = Funded ? Problem : null,
             ChainId = Terms?.ChainId ?? 0,
             CallRefunds = ToAmount(CallRefundsMicro),
         };
@@ -214,6 +221,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                             : IsReplaced(index) ? ChannelPhase.Replaced
                             : ChannelPhase.Open,
                         OnChain = used.Funded,
+                        Problem = used is { Funded: true, IsClosed: false } ? Problem : null,
                         ChainId = used.Terms.ChainId,
                         Settled = ToAmount(used.SettledMicro),
                         Refunded = ToAmount(used.IsClosed ? used.DepositMicro - used.SettledMicro : 0),
@@ -250,6 +258,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             CallRefundsMicro = 0,
             Vouchers = 0,
             ToppingUpMicro = 0,
+            IsWithdrawalMatured = false,
         };
 
     private Amount ToAmount(ulong micro) => new(micro, Currency);

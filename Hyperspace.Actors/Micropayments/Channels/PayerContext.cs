@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts.Micropayments;
@@ -9,7 +11,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="Identity">The identity whose wallet signs vouchers.</param>
 /// <param name="Payees">The client for calls to payees.</param>
 /// <param name="Escrows">The escrows that hold the deposits of funded channels.</param>
-/// <param name="DepositMicro">The deposit to propose for a new channel, in micro-units.</param>
+/// <param name="DepositMicro">The deposit to propose for a new credit channel, in micro-units.</param>
 /// <param name="Window">The maximum number of in-flight vouchers per channel.</param>
 /// <param name="Time">The time provider.</param>
 /// <param name="Timeouts">The payer's timeouts and retry delays.</param>
@@ -27,6 +29,18 @@ internal sealed record PayerContext(
     DailyQuota Spending
 )
 {
+    /// <summary>The limits on escrow deposits.</summary>
+    public required DepositOptions Deposits { get; init; }
+
+    /// <summary>Returns whether a peer is a stranger. Only payments to strangers cause automatic deposits.</summary>
+    public required Func<string, bool> IsStranger { get; init; }
+
+    /// <summary>The configured chains, or null if the host has no chain services.</summary>
+    public IChains? Chains { get; init; }
+
+    /// <summary>The nodes of the configured chains, or null if the host has no chain services.</summary>
+    public IEvmNodes? Nodes { get; init; }
+
     /// <summary>The channels whose payment records this peer has checked against the payee's records since this process started.</summary>
     public ConcurrentDictionary<ChannelKey, bool> Reconciled { get; } = new();
 }

@@ -39,7 +39,7 @@ internal static class PayerPostings
     public static Posting? FromEvent(PayerBook book, object evt) =>
         evt switch
         {
-            PayerChannelEvents.Confirmed => new Posting(
+            PayerChannelEvents.Confirmed e => new Posting(
                 book with
                 {
                     IsOpen = true,
@@ -47,7 +47,7 @@ internal static class PayerPostings
                 },
                 Entry.Create("deposit", Fund(book, book.DepositMicro)),
                 Closed: book.Before
-            ),
+            ).WithTransaction(book.ChainId, e.TransactionHash),
             PayerChannelEvents.Withdrawn => new Posting(book.Before),
             PayerChannelEvents.VoucherIssued e => PostIssued(book, e),
             PayerChannelEvents.VoucherRaised e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostRaised(book, inFlight, e) : null,
@@ -59,9 +59,10 @@ internal static class PayerPostings
                     DepositMicro = e.DepositMicro,
                 },
                 Entry.Create("top-up", Fund(book, (Int128)e.DepositMicro - book.DepositMicro))
-            ),
+            ).WithTransaction(book.ChainId, e.TransactionHash),
             PayerChannelEvents.Closed e => PostClosed(book, e),
-            PayerChannelEvents.EarlierClosed e => PostClosed(book, new PayerChannelEvents.Closed(e.SettledMicro, e.RefundedMicro)) is var posting
+            PayerChannelEvents.EarlierClosed e => PostClosed(book, new PayerChannelEvents.Closed(e.SettledMicro, e.RefundedMicro, e.TransactionHash))
+                is var posting
                 ? posting with
                 {
                     Book = posting.Closed,
@@ -72,6 +73,8 @@ internal static class PayerPostings
             or PayerChannelEvents.RefundDenied
             or PayerChannelEvents.Abandoned
             or PayerChannelEvents.TopUpBegun
+            or PayerChannelEvents.IdleObserved
+            or PayerChannelEvents.WithdrawalMatured
             or PayerChannelEvents.ClosingBegun
             or PayerChannelEvents.ClosingRefused => new Posting(book),
             _ => null,
@@ -171,7 +174,7 @@ internal static class PayerPostings
                 Flying = [],
                 SettledMicro = e.SettledMicro,
             }
-        );
+        ).WithTransaction(book.ChainId, e.TransactionHash);
     }
 
     private static IReadOnlyList<EntryLine> Owe(PayerBook book, Int128 micro) =>

@@ -66,7 +66,11 @@ internal static class Postings
 
             // The two channels of a cross-chain transfer post its amounts.
             ITransferEvent => Empty,
-            ChannelListEvents.PayerListed or ChannelListEvents.PayeeAdmitted or ChannelListEvents.PayeeReleased or ChannelListEvents.CreditLimitSet => Empty,
+            ChannelListEvents.PayerListed
+            or ChannelListEvents.DepositReserved
+            or ChannelListEvents.PayeeAdmitted
+            or ChannelListEvents.PayeeReleased
+            or ChannelListEvents.CreditLimitSet => Empty,
             ChannelListEvents.ExternalPaymentRecorded e => FromPayment(e),
 
             // The channel list posts the payment of a debt.

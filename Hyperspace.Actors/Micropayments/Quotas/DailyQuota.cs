@@ -227,12 +227,12 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
                 ErrorCodes.StrangerQuotaExceeded,
                 $"The provider gives all strangers together {Amount.MicroUsdc(limit)} of credit a day (--stranger-credit), and the remainder does not cover "
                     + $"{Amount.MicroUsdc(units)}. This amount was not charged. The allowance {resets}. "
-                    + "Ask the provider to trust this peer, pay from an escrow, or use another provider."
+                    + "Run 'hyperspace wallet fund' to pay from a deposit, ask the provider to trust this peer, or use another provider."
             ),
             QuotaKind.StrangerJournal => new Refusal(
                 ErrorCodes.StrangerQuotaExceeded,
                 $"The provider stores {limit} bytes of payment records a day for all strangers together, and too few are left. This request was not charged. "
-                    + $"The quota {resets}. Ask the provider to trust this peer, or use another provider."
+                    + $"The quota {resets}. Run 'hyperspace wallet fund' to pay from a deposit, ask the provider to trust this peer, or use another provider."
             ),
             QuotaKind.RelayGas => new Refusal(
                 ErrorCodes.StrangerQuotaExceeded,

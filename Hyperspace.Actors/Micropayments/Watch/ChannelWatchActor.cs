@@ -24,6 +24,12 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
                 log.Warning("Failed to check on-chain channels; will retry: {0}", done.Problem);
             }
 
+            if (escrows.All.Count > 0 && registry.TryGet<ActorKeys.Channels>(out var list))
+            {
+                // Outgoing channels reclaim their own deposits, but nothing else starts their actors after a restart or failover.
+                list.Tell(new DepositCommands.ResumeAll(), ActorRefs.NoSender);
+            }
+
             Timers.StartSingleTimer(nameof(Check), new Check(), policy.Interval);
         });
     }

@@ -129,7 +129,10 @@ internal sealed class StreamPayment(
 
             if (signing.Value is not { } signed)
             {
-                Failure ??= new Refusal(ErrorCodes.PaymentInsufficient, "The payment channel could not sign another voucher for this stream.");
+                Failure ??= new Refusal(
+                    ErrorCodes.PaymentInsufficient,
+                    $"The payment channel could not sign another voucher for this stream. {signing.Refusal?.Message}"
+                );
                 return;
             }
 

@@ -165,6 +165,7 @@ internal sealed class StartOptions
             + "Grant access with 'hyperspace akka allow' (default: off). [env: HYPERSPACE_AKKA_LISTEN]",
     };
 
+    private readonly DepositCommandOptions _deposits = new();
     private readonly RetentionCommandOptions _retention = new();
     private readonly DatabaseOption _database = new();
     private readonly LogOptions _log = new();
@@ -200,6 +201,7 @@ internal sealed class StartOptions
             _relayLimits.Bytes,
             _relayLimits.Seconds,
             _dailyLimit,
+            .. _deposits.All,
             _maxCredit,
             _strangerCredit,
             _strangerCalls,
@@ -270,6 +272,7 @@ internal sealed class StartOptions
             Chains = ChainsFile.Read(chainsFile, data),
             ChainsFile = chainsFile,
             Stripe = _stripe.Read(parsed),
+            Deposits = _deposits.Read(parsed),
             Retention = _retention.Read(parsed),
         };
         return (options, ParsePort(Settings.Resolve(parsed, _apiPort, "API_PORT", $"{PeerOptions.DefaultApiPort}")));
@@ -349,7 +352,8 @@ internal sealed class StartOptions
             ? (ulong)calls
             : throw CommandException.Usage($"{setting.Source}: invalid number of calls '{setting.Text}'. Specify an integer of 0 or more.");
 
-    private static ulong ParseMicroUsdc((string Text, string Source) setting) =>
+    /// <summary>Parses a setting in USDC, and returns micro-units.</summary>
+    internal static ulong ParseMicroUsdc((string Text, string Source) setting) =>
         Amount.TryParse(setting.Text, Currency.Usdc, out var max, out var error) ? max.MicroUnits : throw CommandException.Usage($"{setting.Source}: {error}");
 
     private static List<Multiaddr> ParseAddresses((string Text, string Source) setting) =>

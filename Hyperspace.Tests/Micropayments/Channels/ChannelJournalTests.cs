@@ -93,6 +93,9 @@ public class ChannelJournalTests
         ["credit-limited:1"] = (new ChannelListEvents.CreditLimitSet("p", Currency.Usdc, 0), "0a01701204555344431800"),
         ["money-moved:1"] = (new ChannelListEvents.ExternalPaymentRecorded("p", Amount.MicroUsdc(7), true, "r", "m"), "0a0170120455534443180720012a017232016d"),
         ["earlier-closed:1"] = (new PayerChannelEvents.EarlierClosed(new("c"), 200, 100), "0a016310c8011864"),
+        ["idle-observed:1"] = (new PayerChannelEvents.IdleObserved(7), "0807"),
+        ["withdrawal-matured:1"] = (new PayerChannelEvents.WithdrawalMatured(), ""),
+        ["deposit-reserved:1"] = (new ChannelListEvents.DepositReserved(ChannelKey.Parse("k"), 7), "0a016b1007"),
         ["payer-listed:1"] = (new ChannelListEvents.PayerListed(ChannelKey.Parse("k")), "0a016b"),
         ["payee-admitted:1"] = (new ChannelListEvents.PayeeAdmitted(new("c"), "p", Amount.MicroUsdc(7)), "0a01631201701a04555344432007"),
     };

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <content>The limit on all escrow deposits together. A reservation only grows until its channel closes, so that payments need no events here.</content>
+internal sealed partial record ChannelListState
+{
+    /// <summary>The upper bound of the unspent deposits with each payee, in micro-units.</summary>
+    public ImmutableDictionary<ChannelKey, ulong> Deposits { get; init; } = ImmutableDictionary<ChannelKey, ulong>.Empty;
+
+    /// <summary>The deposits that may still leave the wallet, in micro-units. Not persisted, because the payer channels report them periodically.</summary>
+    private ImmutableDictionary<ChannelKey, ulong> PendingDeposits { get; init; } = ImmutableDictionary<ChannelKey, ulong>.Empty;
+
+    /// <summary>Returns the largest deposit that the total limit and the wallet allow, as the report that reserves it, or a refusal.</summary>
+    public (DepositCommands.Report? Granted, Refusal? Refusal) Decide(DepositCommands.Reserve reserve, ulong limitMicro)
+    {
+        var reserved = SumOthers(Deposits) + reserve.UnspentMicro;
+        var room = limitMicro - Math.Min(reserved, limitMicro);
+        var balance = reserve.BalanceMicro - Math.Min(SumOthers(PendingDeposits), reserve.BalanceMicro);
+        var amount = Math.Min(reserve.MaxMicro, Math.Min(room, balance));
+        if (amount >= reserve.MinMicro)
+        {
+            return (new DepositCommands.Report(reserve.ChannelKey, reserve.UnspentMicro + amount, amount), null);
+        }
+
+        return balance < reserve.MinMicro
+            ? (null, DepositPlanner.InsufficientFunds(balance, reserve.MinMicro))
+            : (
+                null,
+                new Refusal(
+                    ErrorCodes.PaymentOverDeposit,
+                    $"Deposits use {Amount.MicroUsdc(reserved)} of this peer's limit of {Amount.MicroUsdc(limitMicro)}. "
+                        + "Close a channel with 'hyperspace channel close', or raise --deposit-total."
+                )
+            );
+
+        ulong SumOthers(ImmutableDictionary<ChannelKey, ulong> amounts) =>
+            amounts.Remove(reserve.ChannelKey).Values.Aggregate(0UL, (sum, micro) => Math.Min(sum + micro, Amount.MaxMicroUnits));
+    }
+
+    /// <summary>Returns the event that raises or ends a reservation, or null if the reservation is unchanged.</summary>
+    public ChannelListEvents.DepositReserved? Decide(DepositCommands.Report report) =>
+        report.UnspentMicro > Deposits.GetValueOrDefault(report.ChannelKey) || (report.UnspentMicro == 0 && Deposits.ContainsKey(report.ChannelKey))
+            ? new ChannelListEvents.DepositReserved(report.ChannelKey, report.UnspentMicro)
+            : null;
+
+    /// <summary>Returns the state with the pending deposit of a report.</summary>
+    public ChannelListState WithPending(DepositCommands.Report report) =>
+        this with
+        {
+            PendingDeposits = SetOrRemove(PendingDeposits, report.ChannelKey, report.PendingMicro),
+        };
+
+    private static ImmutableDictionary<ChannelKey, ulong> SetOrRemove(ImmutableDictionary<ChannelKey, ulong> amounts, ChannelKey key, ulong micro) =>
+        micro == 0 ? amounts.Remove(key) : amounts.SetItem(key, micro);
+}

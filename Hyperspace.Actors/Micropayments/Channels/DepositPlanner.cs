@@ -1,0 +1,144 @@
+using System.Numerics;
+using Akka.Hosting;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>
+/// Selects the escrow and the amount of a deposit, and signs nothing. A refusal is PAYMENT_OVER_DEPOSIT if funds or the total limit are insufficient,
+/// CHANNEL_REFUSED if the payee's terms are unacceptable, and PEER_UNREACHABLE if the chain cannot be queried.
+/// </summary>
+internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry registry)
+{
+    private const int MaxOffers = 16;
+    private const uint MinWithdrawDelaySeconds = 900;
+    private const ulong NativeDepositGas = 250_000;
+
+    private ReadOnlyMemory<byte> Wallet => payer.Identity.Wallet.Address;
+
+    /// <summary>Returns the refusal for a wallet that cannot cover a deposit.</summary>
+    public static Refusal InsufficientFunds(ulong balanceMicro, ulong requiredMicro) =>
+        new(
+            ErrorCodes.PaymentOverDeposit,
+            $"The wallet has {Amount.MicroUsdc(balanceMicro)} available, but the deposit requires {Amount.MicroUsdc(requiredMicro)}. "
+                + "Nothing was deposited. Run 'hyperspace wallet fund'."
+        );
+
+    /// <summary>Plans the automatic deposit for a payment, and reserves it within the total limit.</summary>
+    public async Task<Reply<DepositPlan>> PlanAsync(PayerChannelState state, ChannelTermsReply offers, ulong priceMicro)
+    {
+        var limit = payer.Deposits.PerSellerMicro;
+        if (priceMicro > limit)
+        {
+            return Refuse(
+                $"The price of {Amount.MicroUsdc(priceMicro)} exceeds this peer's deposit limit of {Amount.MicroUsdc(limit)}. "
+                    + "Nothing was deposited. Raise --deposit-per-seller."
+            );
+        }
+
+        // Peers do not relay tiny deposits, which would also cost more gas than they are worth.
+        var max = limit - state.UnspentMicro;
+        var min = Math.Clamp(ChannelLimits.MinRelayedMicro, priceMicro - state.UnspentMicro, max);
+        var selected = state.Funded
+            ? await CheckAsync(state.Terms!, min).ConfigureAwait(false)
+            : await SelectAsync(state.ChannelKey, offers, min).ConfigureAwait(false);
+        if (selected.Value is not { } source)
+        {
+            return selected.Refusal!;
+        }
+
+        var reserve = new DepositCommands.Reserve(state.ChannelKey, state.ToDepositReport().UnspentMicro, min, max, source.BalanceMicro);
+        var granted = await registry.Get<ActorKeys.Channels>().AskEntityAsync<DepositGranted>(reserve, ChannelLimits.AskTimeout).ConfigureAwait(false);
+        return granted.Value is { } grant ? new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro) : granted.Refusal!;
+    }
+
+    /// <summary>Returns the first offered escrow that can take a deposit, standard escrows first. Otherwise returns the problem with the preferred one.</summary>
+    public async Task<Reply<Source>> SelectAsync(ChannelKey key, ChannelTermsReply offers, ulong minMicro)
+    {
+        Refusal? first = null;
+        foreach (var offer in offers.Escrows.Take(MaxOffers).OrderBy(offer => offer.Domain != (uint)ChannelDomain.Batch))
+        {
+            var terms = PayerChannelState.CreateFundedTerms(key, offer, Wallet.Span, payer.NewSalt(), minMicro);
+            if (
+                !ChannelIds.AreWellFormed(terms)
+                || payer.Escrows.Find(terms) is not { Domain: not ChannelDomain.Legacy } escrow
+                || escrow.Chain.Token.Currency != key.Currency.Code
+                || terms.Currency != key.Currency.Code
+            )
+            {
+                continue;
+            }
+
+            var result = (PayerChannelState.ValidateBinding(key.PayeePeerId, offer, offers.Binding ?? new()) ?? ValidateDelay(terms)) is { } invalid
+                ? invalid
+                : await CheckAsync(terms, minMicro).ConfigureAwait(false);
+            if (result.Value is { } source)
+            {
+                return source with { Offer = offer };
+            }
+
+            first ??= result.Refusal;
+        }
+
+        return first ?? Refuse("The payee offers no escrow that this peer is configured for. Nothing was deposited. Compare the chains.json of both peers.");
+    }
+
+    private Refusal? ValidateDelay(ChannelTerms terms) =>
+        terms is { Domain: (uint)ChannelDomain.Batch, WithdrawDelaySeconds: var delay }
+        && (delay < MinWithdrawDelaySeconds || delay > payer.Deposits.MaxWithdrawDelay.TotalSeconds)
+            ? Refuse(
+                $"The payee requires a withdrawal delay of {delay} s, but this peer accepts {MinWithdrawDelaySeconds} to "
+                    + $"{(long)payer.Deposits.MaxWithdrawDelay.TotalSeconds} s. Nothing was deposited. Raise --max-withdraw-delay, or use another provider."
+            )
+            : null;
+
+    private async Task<Reply<Source>> CheckAsync(ChannelTerms terms, ulong minMicro)
+    {
+        if (payer.Escrows.Find(terms) is not { } escrow || payer.Chains?.Find(terms.ChainId) is not { } chain)
+        {
+            return Escrows.NotConfigured(terms).Refusal!;
+        }
+
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
+        try
+        {
+            var balance = (ulong)BigInteger.Min(await chain.GetTokenBalanceAsync(Wallet, deadline.Token).ConfigureAwait(false), Amount.MaxMicroUnits);
+            var refusal =
+                balance < minMicro
+                    ? InsufficientFunds(balance, minMicro)
+                    : await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false) ?? await CheckGasAsync(escrow, deadline.Token).ConfigureAwait(false);
+            return refusal is null ? new Source(terms, balance) : refusal;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            var reason = e is IOException ? e.Message : "The request timed out.";
+            return new Refusal(ErrorCodes.PeerUnreachable, $"Could not read the wallet's balance. Nothing was deposited. Try again. {reason}");
+        }
+    }
+
+    // Only the standard escrow's deposits can be relayed.
+    private async Task<Refusal?> CheckGasAsync(IEscrow escrow, CancellationToken stop)
+    {
+        if (escrow.Domain == ChannelDomain.Batch || payer.Nodes?.FindNode(escrow.Chain.ChainId) is not { } node)
+        {
+            return null;
+        }
+
+        var price = await node.GetGasPriceAsync(stop).ConfigureAwait(false);
+        return await GasFunds.CheckAsync(node, Wallet, escrow.Chain.ChainId, NativeDepositGas, price, stop).ConfigureAwait(false) is { } shortage
+            ? new Refusal(ErrorCodes.PaymentOverDeposit, $"Nothing was deposited. {shortage}")
+            : null;
+    }
+
+    private static Refusal Refuse(string message) => new(ErrorCodes.ChannelRefused, message);
+
+    /// <summary>A channel in a verified escrow, the wallet's balance on its chain in micro-units, and the payee's offer if the channel is new.</summary>
+    public sealed record Source(ChannelTerms Terms, ulong BalanceMicro, PaymentTerms? Offer = null);
+}
