@@ -28,7 +28,7 @@ internal static class WalletReport
             [.. options.Chains.Zip(statuses, (chain, status) => ToApi(chain, status, channels))],
             ToTokens(options.DailyLimitMicro),
             options.Database?.Cluster is null ? options.ChainsFile ?? Path.Combine(options.DataDirectory, ChainsFile.Name) : null,
-            channels is null ? [] : [.. FindUnconfiguredChains(options.Chains, channels)]
+            channels is null ? [] : [.. FindUnconfiguredChains(options.Chains, channels), .. FindDepositProblems(channels)]
         );
     }
 
@@ -46,6 +46,10 @@ internal static class WalletReport
                 $"Channels hold funds on chain {id}, which is not configured, so the peer can neither claim nor reclaim them. "
                 + $"Add the chain to {ChainsFile.Name} and restart the peer."
             );
+
+    /// <summary>Returns the problems that delay this peer's deposits or their return.</summary>
+    public static IEnumerable<string> FindDepositProblems(ChannelTotals channels) =>
+        channels.Paying.Select(channel => channel.Problem).OfType<string>().Distinct();
 
     /// <summary>Sums the deposits and earnings of the funded channels on a chain.</summary>
     internal static Dto.ChannelFunds Sum(ulong chainId, ChannelTotals channels)

@@ -100,7 +100,7 @@ internal static class WalletFundCommand
                 ? $"- {configured.FacilitatorName} pays for gas. You need about a cent of ETH on {title} only to reclaim a deposit from a vanished seller."
                 : $"- No facilitator pays for gas. Also send about a cent of ETH on {title} to this address.",
             "- Only this machine has the wallet's key. Back it up with 'hyperspace wallet export FILE'.",
-            .. configured.Warnings.Select(warning => $"Warning: {Print.EscapeLine(warning)}"),
+            .. configured.Warnings.Concat(limits.Problems).Select(warning => $"Warning: {Print.EscapeLine(warning)}"),
             "",
         ];
         return string.Join(Environment.NewLine, lines);
