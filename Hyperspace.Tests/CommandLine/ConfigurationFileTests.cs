@@ -22,6 +22,7 @@ public sealed class ConfigurationFileTests : IDisposable
             {
               // as the options of start, without their dashes
               "profile": "light", "max-credit": 2.5, "mdns": true, "api-port": 7500,
+              "deposit-per-seller": 0.25, "deposit-total": 2, "deposit-idle": "10m", "max-withdraw-delay": "12h",
               "daily-limit": 20, "stranger-credit": 0.5, "stranger-calls": 0, "retention": 7, "ledger-retention": "400d",
               "listen": ["/ip4/127.0.0.1/tcp/1", "/ip4/127.0.0.1/tcp/2/ws"],
             }
@@ -34,6 +35,8 @@ public sealed class ConfigurationFileTests : IDisposable
         var (peer, port) = options.Read(parsed);
         Assert.Equal((PeerProfile.Light, 2_500_000UL, true, 2, 7600), (peer.Profile, peer.MaxCreditMicro, peer.UsesMdns, peer.Listen.Count, port));
         Assert.Equal((20_000_000UL, 500_000UL, 0UL), (peer.DailyLimitMicro, peer.StrangerCreditMicro, peer.StrangerCalls));
+        Assert.Equal((250_000UL, 2_000_000UL), (peer.Deposits.PerSellerMicro, peer.Deposits.TotalMicro));
+        Assert.Equal((TimeSpan.FromMinutes(10), TimeSpan.FromHours(12)), (peer.Deposits.IdleTimeout, peer.Deposits.MaxWithdrawDelay));
         Assert.Equal((7, 400), (peer.Retention.Traces.Days, peer.Retention.Ledger.Days));
         Assert.Contains(new Setting("api-port", "7600", "--api-port"), Settings.For(parsed).Used);
         Assert.Contains(new Setting("profile", "light", $"{FileName}: profile"), Settings.For(parsed).Used);

@@ -86,7 +86,8 @@ internal sealed class TradingPeers : IAsyncDisposable
     private static string? GetErrorCode(JsonNode reply) =>
         reply["error"]?["data"]!["code"]!.GetValue<string>() ?? reply["result"]!["error"]?.GetValue<string>().Split(' ', ':')[0];
 
-    private JsonObject CreateCall(string tool, JsonObject parameters) =>
+    /// <summary>Returns the parameters of a call in the buyer's session.</summary>
+    public JsonObject CreateCall(string tool, JsonObject parameters) =>
         new()
         {
             ["toolId"] = $"{Seller.Peer.PeerId}/{tool}",

@@ -6,6 +6,7 @@ namespace Hyperspace.Tests.Micropayments.Channels.Model;
 /// <summary>
 /// Tests that no micro-unit is created, lost or charged twice, and that nothing is served unpaid. Random histories include payments, broken streams, crashes of
 /// either side before and after a write, lost, duplicated and reordered messages, top-ups, cooperative and forced closes, and chain reorganizations.
+/// Channels use credit or either escrow, and a payee can vanish at any point without locking the deposit.
 /// </summary>
 public class ConservationTests(ITestOutputHelper output)
 {

@@ -22,14 +22,22 @@ internal sealed partial class World
             _chain.Mine(_random);
         }
 
+        if (_isBatch)
+        {
+            _chain.Confirm();
+        }
+
         _network.Add(() =>
         {
             object? opened =
                 Payee.Terms is not null ? null
+                : _isBatch
+                    ? _chain.Read() is { } held ? new PayeeChannelEvents.Opened(_payerId, BatchTerms, OnChain: true, (ulong)held.Deposit)
+                        : null
                 : _onChain
                     ? Payee
                         .Decide(
-                            new PayeeChannelCommands.OpenOnChain(ChannelPair.ChannelId, ChannelPair.Terms.ChainId, ChannelDomain.Native),
+                            new PayeeChannelCommands.OpenOnChain(_channelId, ChannelPair.Terms.ChainId, ChannelDomain.Native),
                             ChannelPair.PayeeTerms,
                             _chain.Read()
                         )
@@ -48,6 +56,15 @@ internal sealed partial class World
     private void TopUp()
     {
         var to = Payer.ToppingUpMicro > 0 ? Payer.ToppingUpMicro : Payer.DepositMicro + (ulong)_random.Next(1, 300);
+        if (
+            Payer is { Funded: true, IsOpen: true }
+            && Payer.Decide(new DepositPlan(Payer.Terms!, Payer.DepositMicro, to - Payer.DepositMicro), 0) is { } planned
+        )
+        {
+            _payer.Commit(planned, SendTopUp);
+            return;
+        }
+
         var (begun, refusal) = Payer.Decide(new PayerChannelCommands.TopUp(ChannelPair.Key, to));
         if (refusal is null)
         {
@@ -81,7 +98,7 @@ internal sealed partial class World
                 _payee.Commit(Payee.Observe(_chain.Read()).Event, () => { });
             }
 
-            var decision = Payee.Decide(new PayeeChannelCommands.TopUp(ChannelPair.ChannelId, _payerId, to));
+            var decision = Payee.Decide(new PayeeChannelCommands.TopUp(_channelId, _payerId, to));
             _payee.Commit(decision.Event, () => _network.Add(() =>
                 {
                     // On chain, a refusal may reflect the state before the transaction was mined, so the payer retries.
@@ -113,18 +130,12 @@ internal sealed partial class World
         var (final, refunds) = (Payer.GetFinalMicro(0), Payer.CallRefundsMicro);
         _network.Add(() =>
         {
-            var decision = Payee.Decide(
-                new PayeeChannelCommands.Close(ChannelPair.ChannelId, _payerId, Signed(final)) { CallRefundsMicro = refunds },
-                new("payee")
-            );
+            var decision = Payee.Decide(new PayeeChannelCommands.Close(_channelId, _payerId, Signed(final)) { CallRefundsMicro = refunds }, new("payee"));
             if (decision.Reply is VoucherRefused { Required: { } required, Channel: { } standing })
             {
                 refunds = standing.CallRefunds.MicroUnits;
                 final = Payer.GetFinalMicro(required.MicroUnits, refunds);
-                decision = Payee.Decide(
-                    new PayeeChannelCommands.Close(ChannelPair.ChannelId, _payerId, Signed(final)) { CallRefundsMicro = refunds },
-                    new("payee")
-                );
+                decision = Payee.Decide(new PayeeChannelCommands.Close(_channelId, _payerId, Signed(final)) { CallRefundsMicro = refunds }, new("payee"));
             }
 
             _payee.Commit(decision.Event, () =>
@@ -140,7 +151,11 @@ internal sealed partial class World
 
     private void OnClosed(PayeeChannelView view)
     {
-        if (Payer is { IsClosing: true, InFlight.IsEmpty: true } && Payer.DecideClosed(Standing(view)) is { } closed)
+        if (_onChain)
+        {
+            Reclaim(TimeSpan.MaxValue);
+        }
+        else if (Payer is { IsClosing: true, InFlight.IsEmpty: true } && Payer.DecideClosed(Standing(view)) is { } closed)
         {
             _payer.Commit(closed, () => { });
         }
@@ -195,7 +210,7 @@ internal sealed partial class World
             _payee.Commit(new PayeeChannelEvents.ClosingFailed("reverted"), () => { });
         }
 
-        var seen = Payee.Observe(_chain.Read());
+        var seen = _isBatch && _chain.IsFinal($"close-{Payee.ClosingAttempts}") ? Payee.ObserveClosed(_chain.Read(), null, 0) : Payee.Observe(_chain.Read());
         _payee.Commit(seen.Event, () =>
         {
             SubmitClose();
@@ -320,7 +335,9 @@ internal sealed partial class World
             return;
         }
 
-        Assert.Equal(Payee.DepositMicro, Payee.SettledMicro + Payee.RefundedMicro);
+        // A refund lowers the deposit in the batch escrow.
+        var deposited = _onChain ? _chain.Now.Deposited : Payee.DepositMicro;
+        Assert.Equal(_isBatch ? deposited : Payee.DepositMicro, Payee.SettledMicro + Payee.RefundedMicro);
         Assert.True(Payee.SettledMicro >= Payee.SpentMicro, "The payee received less than was spent");
         if (_onChain)
         {
@@ -331,7 +348,7 @@ internal sealed partial class World
         if (!_forced)
         {
             var closed = Assert.Single(Payer.EarlierChannels);
-            Assert.Equal((Payee.SpentMicro, Payee.SpentMicro, Payee.DepositMicro), (closed.SettledMicro, closed.AcceptedMicro, closed.DepositMicro));
+            Assert.Equal((Payee.SpentMicro, Payee.SpentMicro, deposited), (closed.SettledMicro, closed.AcceptedMicro, closed.DepositMicro));
             Assert.Equal(Payee.CallRefundsMicro, closed.CallRefundsMicro);
             Assert.Equal(Payee.SpentMicro, _resolvedByPayer.Keys.Aggregate(0UL, (sum, requestId) => sum + Payer.GetOutcome(requestId)!.Cost.MicroUnits));
             Assert.Equal(Payee.SettledMicro, closed.SettledMicro);

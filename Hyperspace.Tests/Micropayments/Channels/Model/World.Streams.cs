@@ -22,7 +22,7 @@ internal sealed partial class World
 
         _payer.Commit(issued, () => _network.Add(() =>
             {
-                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, _payerId, Signed(issued.CumulativeMicro)));
+                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(_channelId, _payerId, Signed(issued.CumulativeMicro)));
                 _payee.Commit(decision.Event, () =>
                 {
                     if (decision.Reply is VoucherAccepted)
@@ -54,7 +54,7 @@ internal sealed partial class World
         var limit = Payer.InFlight[id].PriceMicro + raised.ByMicro;
         _payer.Commit(raised, () => _network.Add(() =>
             {
-                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, _payerId, Signed(raised.CumulativeMicro)));
+                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(_channelId, _payerId, Signed(raised.CumulativeMicro)));
                 _payee.Commit(decision.Event, () =>
                 {
                     if (decision.Reply is VoucherAccepted && _streams.Find(stream => stream.Id == id) is { } running)
@@ -70,10 +70,7 @@ internal sealed partial class World
     {
         if (_sent.Count > 0)
         {
-            _payee.Commit(
-                Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, _payerId, _sent[_random.Next(_sent.Count)].Voucher)).Event,
-                () => { }
-            );
+            _payee.Commit(Payee.Decide(new PayeeChannelCommands.AddToBalance(_channelId, _payerId, _sent[_random.Next(_sent.Count)].Voucher)).Event, () => { });
         }
     }
 
@@ -94,9 +91,7 @@ internal sealed partial class World
             return;
         }
 
-        var decision = Payee.Decide(
-            new MeteringCommands.Meter(ChannelPair.ChannelId, _payerId, stream.Id, Amount.MicroUsdc(stream.CostMicro), Amount.MicroUsdc(total))
-        );
+        var decision = Payee.Decide(new MeteringCommands.Meter(_channelId, _payerId, stream.Id, Amount.MicroUsdc(stream.CostMicro), Amount.MicroUsdc(total)));
         stream.IsPaying = true;
         _payee.Commit(decision.Event, () =>
         {

@@ -14,9 +14,12 @@ internal sealed partial class World
 {
     private const ulong Tokens = 10_000;
     private static readonly ByteString Good = ByteString.CopyFromUtf8("signed");
-    private static readonly ByteString Id = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms));
+
     private readonly Random _random;
     private readonly bool _onChain;
+    private readonly bool _isBatch;
+    private readonly ChannelId _channelId;
+    private readonly ByteString _id;
     private readonly PayerId _payerId;
     private readonly EscrowModel _chain;
     private readonly List<Action> _network = [];
@@ -35,13 +38,15 @@ internal sealed partial class World
     {
         _random = new Random(seed);
         _onChain = _random.Next(2) == 0;
-        var terms = ChannelPair.Terms;
-        _payerId = _onChain ? ChannelIds.GetPayerId(terms.ChainId, terms.Payer.Span) : ChannelPair.PayerId;
-        _chain = new EscrowModel(Tokens, terms.Payer.Memory, ChannelPair.PayeeTerms.Payee.Memory, ChannelPair.PayeeTerms.Token.Memory);
+        _isBatch = _onChain && _random.Next(2) == 0;
+        var terms = _isBatch ? BatchTerms : ChannelPair.Terms;
+        _id = ByteString.CopyFrom(ChannelIds.Compute(terms));
+        _channelId = ChannelIds.ToId(_id.Span);
+        _payerId = _onChain && !_isBatch ? ChannelIds.GetPayerId(terms.ChainId, terms.Payer.Span) : ChannelPair.PayerId;
+        _chain = new EscrowModel(Tokens, terms.Payer.Memory, ChannelPair.PayeeTerms.Payee.Memory, ChannelPair.PayeeTerms.Token.Memory, _isBatch);
         _payer = new(new PayerChannelState(ChannelPair.Key) { Window = _random.Next(1, 9) }, (state, e) => state.Apply(e));
-        _payee = new(
-            new PayeeChannelState(ChannelPair.ChannelId, (_, _) => voucher => voucher.Signature.Equals(Good) && voucher.ChannelId.Equals(Id)),
-            (state, e) => state.Apply(e)
+        _payee = new(new PayeeChannelState(_channelId, (_, _) => voucher => voucher.Signature.Equals(Good) && voucher.ChannelId.Equals(_id)), (state, e) =>
+            state.Apply(e)
         );
         _payer.Commit(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), terms, _onChain), () => { });
     }
@@ -56,6 +61,12 @@ internal sealed partial class World
         {
             Step();
             Check();
+        }
+
+        if (_onChain && _random.Next(3) == 0)
+        {
+            ReclaimFromVanishedPayee();
+            return;
         }
 
         Quiesce();
@@ -152,7 +163,7 @@ internal sealed partial class World
         _payer.Commit(issue.Event, () =>
         {
             var accept = new PayeeChannelCommands.Accept(
-                ChannelPair.ChannelId,
+                _channelId,
                 _payerId,
                 issue.Event.RequestId,
                 Signed(issue.Event.CumulativeMicro),
@@ -215,7 +226,7 @@ internal sealed partial class World
 
     private void Ask(string requestId)
     {
-        var decision = Payee.Decide(new PayeeChannelCommands.Resolve(ChannelPair.ChannelId, _payerId, requestId));
+        var decision = Payee.Decide(new PayeeChannelCommands.Resolve(_channelId, _payerId, requestId));
         if (decision.Reply is PayeeChannelView view)
         {
             _payee.Commit(decision.Event, () => _network.Add(() => OnStatus(requestId, Standing(view))));
@@ -255,7 +266,7 @@ internal sealed partial class World
         _servedMicro -= ended.Price.MicroUnits;
         var refund = new CallRefund
         {
-            ChannelId = Id,
+            ChannelId = _id,
             RequestId = ended.RequestId,
             AmountMicro = ended.Price.MicroUnits,
             Currency = "USDC",
@@ -293,16 +304,16 @@ internal sealed partial class World
     /// <summary>Asserts that vouchers that the payer did not sign, or that another peer sends, change nothing.</summary>
     private void Forge()
     {
-        var voucher = new Voucher { ChannelId = Id, CumulativeMicro = (ulong)_random.Next(0, 3_000) };
-        Assert.Null(Payee.Decide(new PayeeChannelCommands.Accept(ChannelPair.ChannelId, _payerId, $"f{_requests++}", voucher, Amount.MicroUsdc(1))).Event);
-        Assert.Null(Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, new("someone else"), Signed(1))).Event);
-        Assert.Null(Payee.Decide(new PayeeChannelCommands.Close(ChannelPair.ChannelId, _payerId, voucher), new("payee")).Event);
+        var voucher = new Voucher { ChannelId = _id, CumulativeMicro = (ulong)_random.Next(0, 3_000) };
+        Assert.Null(Payee.Decide(new PayeeChannelCommands.Accept(_channelId, _payerId, $"f{_requests++}", voucher, Amount.MicroUsdc(1))).Event);
+        Assert.Null(Payee.Decide(new PayeeChannelCommands.AddToBalance(_channelId, new("someone else"), Signed(1))).Event);
+        Assert.Null(Payee.Decide(new PayeeChannelCommands.Close(_channelId, _payerId, voucher), new("payee")).Event);
     }
 
-    private static Voucher Signed(ulong cumulativeMicro) =>
+    private Voucher Signed(ulong cumulativeMicro) =>
         new()
         {
-            ChannelId = Id,
+            ChannelId = _id,
             CumulativeMicro = cumulativeMicro,
             Signature = Good,
         };
