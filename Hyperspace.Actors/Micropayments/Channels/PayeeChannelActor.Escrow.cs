@@ -28,7 +28,7 @@ internal sealed partial class PayeeChannelActor
         Command<EarningsCommands.EndClaim>(EndClaim);
         Command<PayeeChannelCommands.Close>(close => PersistAndReply(State.Decide(close, _payee.Self)));
         Command<PayeeChannelCommands.AwaitClose>(AwaitClose);
-        Command<EscrowResult>(OnCloseTransaction);
+        Command<CloseSubmitted>(submitted => OnCloseTransaction(submitted.Result));
         Command<RetryClose>(_ => CloseInEscrow());
     }
 
@@ -183,7 +183,7 @@ internal sealed partial class PayeeChannelActor
             _payee.Escrows.Find(terms) is not { } escrow ? Task.FromResult(Escrows.NotConfigured(terms))
             : claim.TotalMicro < State.FinalMicro ? escrow.ClaimAsync([claim with { Attempt = State.ClosingAttempts }])
             : escrow.CloseAsync(claim, State.ClosingAttempts);
-        closing.PipeTo(Self, failure: e => new EscrowResult(new Refusal(ErrorCodes.PaymentPending, e.Message)));
+        closing.PipeTo(Self, success: result => new CloseSubmitted(result), failure: e => new CloseSubmitted(EscrowResult.Pending(e.Message)));
     }
 
     private void OnCloseTransaction(EscrowResult result)
@@ -226,6 +226,8 @@ internal sealed partial class PayeeChannelActor
     }
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
+
+    private sealed record CloseSubmitted(EscrowResult Result);
 
     /// <summary>A payment that waits for the escrow to be read.</summary>
     private sealed record StalePayment(object Command);
