@@ -3,7 +3,7 @@ namespace Hyperspace.Contracts.Micropayments;
 /// <summary>Commands with which the channel list tracks this peer's escrow deposits across all processes. Amounts are in micro-units.</summary>
 public static class DepositCommands
 {
-    /// <summary>Reserves part of the total deposit limit for an automatic deposit. Replies with <see cref="DepositGranted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Reserves part of the total limit for an automatic deposit. Replies with <see cref="DepositGranted"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="UnspentMicro">The unspent amount that escrows already hold for this payee.</param>
     /// <param name="MinMicro">The minimum useful deposit.</param>
@@ -11,7 +11,7 @@ public static class DepositCommands
     /// <param name="BalanceMicro">The wallet's balance, which concurrent deposits share.</param>
     public sealed record Reserve(ChannelKey ChannelKey, ulong UnspentMicro, ulong MinMicro, ulong MaxMicro, ulong BalanceMicro);
 
-    /// <summary>Reports the unspent deposits with a payee, regardless of the limit. Zero ends the reservation. Replies with <see cref="ChannelListed"/>.</summary>
+    /// <summary>Reports a payee's unspent deposits, even above the limit. Zero ends the reservation. Replies with <see cref="ChannelListed"/>.</summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="UnspentMicro">The unspent amount, including a pending deposit.</param>
     /// <param name="PendingMicro">The amount that may still leave the wallet.</param>

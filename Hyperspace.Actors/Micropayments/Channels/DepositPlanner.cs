@@ -59,7 +59,7 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
         return granted.Value is { } grant ? new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro) : granted.Refusal!;
     }
 
-    /// <summary>Returns the first offered escrow that can take a deposit, standard escrows first. Otherwise returns the problem with the preferred one.</summary>
+    /// <summary>Returns the first offered escrow that can take a deposit, standard escrows first, or the problem with the preferred one.</summary>
     public async Task<Reply<Source>> SelectAsync(ChannelKey key, ChannelTermsReply offers, ulong minMicro)
     {
         Refusal? first = null;

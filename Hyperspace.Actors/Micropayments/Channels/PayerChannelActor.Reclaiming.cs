@@ -259,7 +259,7 @@ internal sealed partial class PayerChannelActor
         UpdateTransientState(state => state with { Problem = problem });
     }
 
-    /// <summary>Returns the hash of a channel's latest transaction, or null if the node's recent logs show none. Both escrows index events by channel ID.</summary>
+    /// <summary>Returns the hash of a channel's latest transaction, or null if recent logs show none. Both escrows index events by channel ID.</summary>
     private async Task<string?> FindLastTransactionAsync(ChannelTerms terms)
     {
         if (_payer.Nodes?.FindNode(terms.ChainId) is not { } node)

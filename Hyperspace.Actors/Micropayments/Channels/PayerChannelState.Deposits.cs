@@ -44,7 +44,7 @@ internal sealed partial record PayerChannelState
     /// <summary>Whether an escrow holds a deposit for this payee, or may soon hold one.</summary>
     public bool HasDeposit => Funded || EarlierChannels.Exists(used => used is { Funded: true, IsClosed: false });
 
-    /// <summary>The funded channel whose deposit is to be reclaimed, or null. Only legacy journals and restored backups have replaced funded channels.</summary>
+    /// <summary>The funded channel to reclaim, or null. Only legacy journals and restored backups have replaced funded channels.</summary>
     public EarlierChannel? Reclaimable => Funded && IsClosing && ToppingUpMicro == 0 ? CurrentChannel : ReplacedChannels.FirstOrDefault(used => used.Funded);
 
     /// <summary>Returns whether the channel has made no progress for the specified time.</summary>

@@ -5,9 +5,11 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Switch;
 
@@ -38,6 +40,7 @@ internal sealed class PeerDiagnosis(
     public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
     {
         var parts = health.CheckAsync();
+        var deposits = CheckDepositsAsync(cancellationToken);
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
@@ -61,6 +64,7 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckWritable(options.DataDirectory),
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
                 await notes,
+                .. await deposits,
                 .. failing.Select(component => ToFinding(component, isJournalDown)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
@@ -148,6 +152,24 @@ internal sealed class PeerDiagnosis(
         catch (JsonRpcException e)
         {
             return [Findings.FromMessage("mcp", $"The peer's tool registry is not responding. {e.Message}", "Restart the peer.")];
+        }
+    }
+
+    private async Task<IEnumerable<Finding>> CheckDepositsAsync(CancellationToken cancellationToken)
+    {
+        if (chainSettings.All.Count == 0)
+        {
+            return [];
+        }
+
+        try
+        {
+            var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
+            return WalletReport.FindDepositProblems(totals).Select(problem => Findings.FromMessage("chain", problem, "Check 'hyperspace logs'."));
+        }
+        catch (JsonRpcException e)
+        {
+            return [Findings.Warning("chain", $"Deposits could not be checked. {e.Message}", "Try again.")];
         }
     }
 }
