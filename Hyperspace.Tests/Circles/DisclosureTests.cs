@@ -77,6 +77,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         "selfImproving.retract",
         "learning.retract",
         "tool.stream",
+        "wallet.send",
     ];
 
     /// <summary>The methods that would delete markers before the eavesdroppers have synced. They run last.</summary>
