@@ -28,6 +28,12 @@ public sealed record LedgerStatement(
     [Range(1, 1000)] int Limit = 100
 ) : IRequest<AccountStatement>;
 
+/// <summary>Lists the lines of all ledger accounts, oldest first. Fails with CONFLICT if the line at the cursor has been compacted in the meantime.</summary>
+/// <param name="After">The cursor after which to continue. Pass the next field of the previous page.</param>
+/// <param name="Limit">The maximum number of lines to return.</param>
+[Method("ledger.lines"), Repeatable]
+public sealed record LedgerLines([MaxLength(32)] string? After = null, [Range(1, 1000)] int Limit = 1000) : IRequest<LedgerLinePage>;
+
 /// <summary>
 /// Audits the ledger by recomputing it from the payments journal. Verifies every entry, every balance and every closed settlement round. Also checks that the
 /// balances in each currency sum to zero, and that the ledger agrees with the state of each payment channel.
@@ -47,7 +53,7 @@ public sealed record LedgerSettlements([MaxLength(32)] string? Round = null, [Ma
 
 /// <summary>
 /// Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically
-/// on a schedule.
+/// on a schedule. No money moves.
 /// </summary>
 [Method("ledger.closeRound")]
 public sealed record LedgerCloseRound : IRequest<Settlement>;
@@ -167,6 +173,12 @@ public sealed record AccountBalance(string Account, string Currency, ExactNumber
 /// <param name="Next">The value of the after parameter for the next page, or null if this is the last page.</param>
 public sealed record AccountStatement(string Account, IReadOnlyList<StatementLine> Lines, string? Next);
 
+/// <summary>A page of the lines of all ledger accounts.</summary>
+/// <param name="Lines">The lines, oldest first. The lines of one entry can span two pages.</param>
+/// <param name="Next">The value of the after parameter for the next page, or null if this is the last page.</param>
+/// <param name="Compacted">Whether the oldest entries have been replaced with totals (--ledger-retention). Balances still include those entries.</param>
+public sealed record LedgerLinePage(IReadOnlyList<StatementLine> Lines, string? Next, bool Compacted);
+
 /// <summary>A line of an account statement.</summary>
 /// <param name="Cursor">The position of the line among all ledger lines.</param>
 /// <param name="EntryId">The ID of the journal event that produced the line.</param>
@@ -176,6 +188,9 @@ public sealed record AccountStatement(string Account, IReadOnlyList<StatementLin
 /// <param name="Amount">The amount: positive for a debit, negative for a credit.</param>
 /// <param name="Balance">The account balance after this line.</param>
 /// <param name="Currency">The currency of the amount and the balance.</param>
+/// <param name="Account">The account name.</param>
+/// <param name="ChainId">The EIP-155 ID of the transaction's chain, or null if transactionHash is null.</param>
+/// <param name="TransactionHash">The hash of the transaction that moved the money, or null if there is none or its hash is unknown.</param>
 public sealed record StatementLine(
     string Cursor,
     string EntryId,
@@ -184,7 +199,10 @@ public sealed record StatementLine(
     string Memo,
     ExactNumber Amount,
     ExactNumber Balance,
-    string Currency
+    string Currency,
+    string Account,
+    ulong? ChainId,
+    string? TransactionHash
 );
 
 /// <summary>The result of a ledger audit.</summary>

@@ -33,6 +33,14 @@ public static class LedgerCommands
     public sealed record GetStatement(string Account, string? Currency, long After, int Limit);
 
     /// <summary>
+    /// Gets the lines of all accounts, oldest first. Replies with <see cref="LedgerLines"/>, or with a CONFLICT <see cref="Refusal"/> if the line at the cursor
+    /// has been compacted.
+    /// </summary>
+    /// <param name="After">The cursor after which to continue, or 0 to start at the first line.</param>
+    /// <param name="Limit">The maximum number of lines to return, from 1 to 1000.</param>
+    public sealed record GetLines(long After, int Limit);
+
+    /// <summary>
     /// Recomputes the whole ledger from the journal and compares it with the stored ledger. Replies with <see cref="LedgerAudit"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Account">The account to report on, or null for all accounts.</param>
@@ -129,6 +137,12 @@ public sealed record LedgerTransaction(ulong ChainId, string Hash);
 /// <param name="Lines">The statement lines, oldest first.</param>
 /// <param name="Next">The cursor after which the next page starts, or 0 if this is the last page.</param>
 public sealed record LedgerStatement(string Account, IReadOnlyList<LedgerLine> Lines, long Next);
+
+/// <summary>A page of the lines of all accounts.</summary>
+/// <param name="Lines">The lines, oldest first.</param>
+/// <param name="Next">The cursor after which the next page starts, or 0 if this is the last page.</param>
+/// <param name="Compacted">Whether the ledger's oldest entries have been replaced with totals.</param>
+public sealed record LedgerLines(IReadOnlyList<LedgerLine> Lines, long Next, bool Compacted);
 
 /// <summary>The number of journal events of one type that the ledger skipped, because this software version does not recognize the type.</summary>
 /// <param name="Manifest">The event type (the manifest in the journal).</param>

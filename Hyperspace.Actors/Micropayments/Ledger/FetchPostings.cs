@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Contracts.Money;
 
@@ -39,10 +40,17 @@ internal static class FetchPostings
         evt switch
         {
             FetchEvents.Minted or FetchEvents.Refused => new Posting(book),
-            FetchEvents.Paid => new Posting(null, Entry.Create(book.Resource, DebitPayee(book, LineKind.Settled, GetFundingAccount(book)))),
+            FetchEvents.Paid e => new Posting(null, Entry.Create(book.Resource, DebitPayee(book, LineKind.Settled, GetFundingAccount(book)))).WithTransaction(
+                book.ChainId,
+                GetHash(book, e)
+            ),
             FetchEvents.Unused => new Posting(null, Entry.Create(book.Resource, DebitPayee(book, LineKind.Charged, GetExpenseAccount(book)))),
             _ => null,
         };
+
+    // The server chooses the reference, which need not be a hash.
+    private static string? GetHash(FetchBook book, FetchEvents.Paid paid) =>
+        book.Token.Length > 0 && Hex.TryParse(paid.Reference ?? "", out var hash) && hash.Length == Keccak256.Size ? Hex.Encode(hash) : null;
 
     private static Account GetFundingAccount(FetchBook book) =>
         book.Token.Length > 0 ? Account.Wallet(book.ChainId, Convert.FromHexString(book.Token)) : Account.Card;

@@ -72,6 +72,7 @@ internal sealed partial class LedgerActor : JournaledActor
         Command<LedgerCommands.Start>(_ => { });
         Command<LedgerCommands.GetBalances>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetStatement>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
+        Command<LedgerCommands.GetLines>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetIncome>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Income, m)));
         Command<LedgerCommands.Audit>(m => WhenCaughtUp(ledger => BeginAudit(ledger, m)));
         Command<LedgerCommands.CloseRound>(m => WhenCaughtUp(ledger => CloseNextRound(ledger, m)));

@@ -71,6 +71,19 @@ internal sealed class LedgerQueries(LedgerFile file)
         return new LedgerStatement(account, lines, lines.Count < limit ? 0 : lines[^1].Cursor);
     }
 
+    /// <summary>Returns the lines of all accounts after a cursor, or null if compaction may have removed some of them since the cursor was issued.</summary>
+    public LedgerLines? GetLines(long after, int limit)
+    {
+        var checkpoint = file.GetCheckpoint();
+        if (after > 0 && checkpoint > 0 && after < LedgerPage.GetFirstLineId(checkpoint + 1))
+        {
+            return null;
+        }
+
+        var lines = ReadLines("TRUE", after, limit);
+        return new LedgerLines(lines, lines.Count < limit ? 0 : lines[^1].Cursor, checkpoint > 0);
+    }
+
     /// <summary>Returns the time of the first channel payment after a journal position, or null if there is none.</summary>
     public DateTimeOffset? GetFirstPaymentTimeAfter(long ordering) =>
         file.QueryInt64("SELECT id FROM lines WHERE kind <= 2 AND id >= $id ORDER BY id LIMIT 1", ("$id", LedgerPage.GetFirstLineId(ordering + 1)))

@@ -19,6 +19,11 @@ internal static class LedgerQueryHandlers
         ?? ValidateCurrency(m.Currency)
         ?? (object)queries.GetStatement(m.Account, m.Currency, m.After, m.Limit);
 
+    public static object Handle(LedgerQueries queries, LedgerCommands.GetLines m) =>
+        ValidateLimit(m.Limit)
+        ?? (object?)queries.GetLines(m.After, m.Limit)
+        ?? new Refusal(ErrorCodes.Conflict, "The ledger was compacted after the previous page was read, so lines may be missing. Start again.");
+
     public static object Handle(IncomeTable income, LedgerCommands.GetIncome m) => ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit);
 
     public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m) =>

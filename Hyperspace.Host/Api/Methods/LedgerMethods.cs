@@ -44,11 +44,15 @@ internal static class LedgerMethods
                 {
                     var query = new LedgerCommands.GetStatement(request.Account, request.Currency, ParseCursor(request.After), request.Limit);
                     var statement = await actors.AskAsync<ActorKeys.Ledger, LedgerStatement>(query, cancellationToken: ct);
-                    return new Dto.AccountStatement(
-                        statement.Account,
-                        ApiResults.MapAll(statement.Lines, ToApi),
-                        statement.Next == 0 ? null : statement.Next.ToString(CultureInfo.InvariantCulture)
-                    );
+                    return new Dto.AccountStatement(statement.Account, ApiResults.MapAll(statement.Lines, ToApi), FormatCursor(statement.Next));
+                }
+            ),
+            ApiMethod.Create(
+                async (Dto.LedgerLines request, CancellationToken ct) =>
+                {
+                    var query = new LedgerCommands.GetLines(ParseCursor(request.After), request.Limit);
+                    var page = await actors.AskAsync<ActorKeys.Ledger, LedgerLines>(query, cancellationToken: ct);
+                    return new Dto.LedgerLinePage(ApiResults.MapAll(page.Lines, ToApi), FormatCursor(page.Next), page.Compacted);
                 }
             ),
             ApiMethod.Create(
@@ -152,6 +156,8 @@ internal static class LedgerMethods
             ? peer
             : throw JsonRpcException.BadParams("The 'peer' parameter is this peer's own id. Pass the id of the counterparty instead.");
 
+    private static string? FormatCursor(long next) => next == 0 ? null : next.ToString(CultureInfo.InvariantCulture);
+
     private static long ParseCursor(string? after) =>
         after is null ? 0
         : long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out var cursor) ? cursor
@@ -186,7 +192,10 @@ internal static class LedgerMethods
             line.Memo,
             ToApi(line.Amount),
             ToApi(line.Balance),
-            line.Amount.Currency
+            line.Amount.Currency,
+            line.Account,
+            line.Transaction?.ChainId,
+            line.Transaction?.Hash
         );
 
     private static Dto.Settlement ToApi(SettlementView settlement) =>

@@ -12,6 +12,7 @@ internal static class LedgerCommand
         {
             Balances(),
             Statement(),
+            LedgerExportCommand.Create(),
             Audit(),
             Settlements(),
             CloseRound(),
@@ -113,7 +114,7 @@ internal static class LedgerCommand
     }
 
     private static Command CloseRound() =>
-        new Command("close-round", "Close the current settlement round now, and publish the round's net debts to other peers.").WithApiCall(
+        new Command("close-round", "Close the current settlement round now, and publish the round's net debts to other peers. No money moves.").WithApiCall(
             (_, client, ct) => client.CallAsync("ledger.closeRound", null, ct),
             result => PrintSettlement(result!)
         );

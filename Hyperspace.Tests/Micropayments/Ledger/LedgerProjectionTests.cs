@@ -330,7 +330,7 @@ public class LedgerProjectionTests
         yield return (id, new PayeeChannelEvents.Delivered("r0"));
     }
 
-    private static void Compact(JournalFile journal, LedgerStore ledger, long limit)
+    internal static void Compact(JournalFile journal, LedgerStore ledger, long limit)
     {
         var position = LedgerCompaction.FindPosition(ledger.Tables, limit);
         if (position > ledger.Tables.GetCheckpoint())
