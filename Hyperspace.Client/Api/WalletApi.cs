@@ -1,3 +1,5 @@
+using System.ComponentModel.DataAnnotations;
+
 namespace Hyperspace.Client.Api;
 
 /// <summary>Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node.</summary>
@@ -13,6 +15,19 @@ public sealed record WalletReloadChains : IRequest<ReloadedChains>;
 /// <summary>The result of reloading chains.json.</summary>
 /// <param name="RestartRequired">Whether the peer is a cluster, whose processes apply new chain settings only when they restart.</param>
 public sealed record ReloadedChains(bool RestartRequired);
+
+/// <summary>
+/// Deploys Hyperspace's own escrow at its deterministic address, unless it exists. The wallet pays for gas. If the transaction is not final within a minute,
+/// the call fails, and a repeated call waits for the same transaction. The peer uses the escrow only if chains.json lists it.
+/// </summary>
+/// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
+[Method("wallet.deployEscrow"), Repeatable]
+public sealed record WalletDeployEscrow([Range(1, int.MaxValue)] int ChainId) : IRequest<DeployedEscrow>;
+
+/// <summary>Hyperspace's own escrow on a chain.</summary>
+/// <param name="Address">The escrow's address, which is the same on every chain.</param>
+/// <param name="TransactionHash">The hash of the deployment, or null if the escrow already existed.</param>
+public sealed record DeployedEscrow(string Address, string? TransactionHash);
 
 /// <summary>The peer's wallet.</summary>
 /// <param name="Address">The wallet's address, with an EIP-55 checksum.</param>
@@ -31,7 +46,7 @@ public sealed record WalletSummary(string Address, IReadOnlyList<WalletChain> Ch
 /// <param name="Gas">The native coins (ETH) in the wallet, or null if the chain cannot be queried.</param>
 /// <param name="Payout">The address that receives the earnings of new channels, or null if the wallet receives them.</param>
 /// <param name="Facilitator">Whether a facilitator is configured to pay for gas.</param>
-/// <param name="WithdrawDelaySeconds">The time for which a buyer must wait to withdraw a deposit without this peer's consent.</param>
+/// <param name="WithdrawDelaySeconds">The shortest time for which a buyer must wait to withdraw a deposit without this peer's consent.</param>
 /// <param name="Channels">The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer.</param>
 /// <param name="Problems">Problems with this chain, each with its remedy.</param>
 public sealed record WalletChain(

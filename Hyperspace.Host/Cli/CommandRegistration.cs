@@ -23,6 +23,7 @@ internal static class CommandRegistration
         root.Subcommands.Add(IdentityCommand.Create());
         root.Subcommands.Add(WalletCommand.Create());
         root.Subcommands.Add(LedgerCommand.Create());
+        root.Subcommands.Add(ChainCommand.Create());
         root.Subcommands.Add(ApiDocsCommand.Create());
         root.Subcommands.Add(CompletionCommand.Create());
         foreach (var command in BackgroundCommands.All().Concat(BackupCommands.All()).Concat(ClientCommands.All()))

@@ -1,8 +1,10 @@
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Api.JsonRpc;
@@ -12,7 +14,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Implements <c>wallet.get</c> and <c>wallet.reloadChains</c>. Chain settings come only from the file, never from a request.</summary>
+/// <summary>Implements the <c>wallet.*</c> methods for balances and chains. Chain settings come only from the file, never from a request.</summary>
 internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, PeerOptions options, PeerIdentity identity, ActorSystem system)
 {
     private readonly Lock _reloading = new();
@@ -21,12 +23,21 @@ internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, Pe
         [
             ApiMethod.Create((Dto.WalletGet _, CancellationToken ct) => GetAsync(ct)),
             ApiMethod.Create((Dto.WalletReloadChains _, CancellationToken _) => Task.FromResult(Reload())),
+            ApiMethod.Create<Dto.WalletDeployEscrow, Dto.DeployedEscrow>(DeployEscrowAsync),
         ];
 
     private async Task<Dto.WalletSummary> GetAsync(CancellationToken cancellationToken)
     {
         var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
         return await WalletReport.CreateAsync(options with { Chains = chains.All }, identity.Wallet.Address, totals, cancellationToken);
+    }
+
+    private async Task<Dto.DeployedEscrow> DeployEscrowAsync(Dto.WalletDeployEscrow request, CancellationToken cancellationToken)
+    {
+        var chain = chains.All.FirstOrDefault(c => c.ChainId == (ulong)request.ChainId)
+            ?? throw JsonRpcException.BadParams($"Chain {request.ChainId} is not configured. Add it to {ChainsFile.Name} and restart the peer.");
+        var (hash, refusal) = await EscrowDeployment.DeployAsync(chain, identity.Wallet.Address, ActorRegistry.For(system), cancellationToken);
+        return refusal is null ? new(EvmAddress.Checksummed(EscrowDeployment.Address.Span), hash) : throw JsonRpcException.FromRefusal(refusal);
     }
 
     private Dto.ReloadedChains Reload()

@@ -39,19 +39,7 @@ internal sealed class ChainSetup
     /// <summary>The timeout for a request to an RPC node.</summary>
     public static readonly TimeSpan RpcTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly Option<bool> _testnet = new("--testnet") { Description = "Use Base Sepolia, whose USDC has no value, instead of Base." };
-
-    private readonly Option<string?> _chain = new("--chain")
-    {
-        Description = $"The name of a built-in chain, or of a chain in {ChainsFile.Name} (default: base).",
-        HelpName = "name",
-    };
-
-    private readonly Option<string?> _rpcUrl = new("--rpc-url")
-    {
-        Description = "The chain's JSON-RPC URL, or env:NAME (default: the saved URL, or the chain's public endpoint).",
-        HelpName = "url",
-    };
+    private readonly ChainSelection _selection = new(prefersConfigured: false);
 
     private readonly Option<string?> _facilitatorUrl = new("--facilitator-url")
     {
@@ -62,16 +50,12 @@ internal sealed class ChainSetup
     /// <summary>Adds the options to a command.</summary>
     public Command AddTo(Command command)
     {
-        foreach (var option in (Option[])[_testnet, _chain, _rpcUrl, _facilitatorUrl])
-        {
-            command.Add(option);
-        }
-
+        _selection.AddTo(command).Add(_facilitatorUrl);
         return command;
     }
 
     /// <summary>Returns whether the command line changes a URL.</summary>
-    public bool HasUrls(ParseResult parsed) => parsed.GetValue(_rpcUrl) is not null || parsed.GetValue(_facilitatorUrl) is not null;
+    public bool HasUrls(ParseResult parsed) => parsed.GetValue(_selection.RpcUrl) is not null || parsed.GetValue(_facilitatorUrl) is not null;
 
     /// <summary>Checks the selected chain and its escrow, then saves the chain and applies it to the running peer.</summary>
     /// <param name="parsed">The command line.</param>
@@ -88,17 +72,12 @@ internal sealed class ChainSetup
     {
         using var waiting = ProgressIndicator.Start("Checking the chain");
         var (file, before) = await peer.EditChainsAsync(cancellationToken);
-        var (id, entry) = Select(parsed, file);
+        var (id, entry) = _selection.Select(parsed, file);
         ChainOptions Read() => file.Validate().Single(chain => chain.ChainId == id);
-
-        if (parsed.GetValue(_rpcUrl) is { } rpcUrl)
-        {
-            entry["rpcUrl"] = rpcUrl;
-        }
 
         // A public facilitator cannot serve a chain that runs on this machine.
         var builtIn = entry["facilitatorUrl"] is null && !Read().RpcUrl.IsLoopback ? KnownChains.Find(id)?.FacilitatorUrl?.OriginalString : null;
-        if ((parsed.GetValue(_facilitatorUrl) ?? builtIn) is { } facilitatorUrl)
+        if ((ChainSelection.GetUrl(parsed, _facilitatorUrl) ?? builtIn) is { } facilitatorUrl)
         {
             entry["facilitatorUrl"] = facilitatorUrl;
         }
@@ -113,7 +92,11 @@ internal sealed class ChainSetup
 
         if (await ChainCheck.CheckEscrowAsync(chain, cancellationToken) is { } noEscrow)
         {
-            throw new CommandException($"{noEscrow} Nothing was changed.");
+            var remedy =
+                chain is { UsesBatchEscrow: true, Escrow: null } && KnownChains.Find(id)?.Token is null
+                    ? $" If the chain lacks the standard escrow, run 'hyperspace chain deploy --chain {chain.Name}' first."
+                    : "";
+            throw new CommandException($"{noEscrow} Nothing was changed.{remedy}");
         }
 
         var facilitatorProblem = await ChainCheck.CheckFacilitatorAsync(chain, cancellationToken);
@@ -126,18 +109,5 @@ internal sealed class ChainSetup
         {
             HasFacilitator = chain is { FacilitatorUrl: not null, UsesBatchEscrow: true } && facilitatorProblem is null,
         };
-    }
-
-    private (ulong ChainId, JsonObject Entry) Select(ParseResult parsed, ChainsFileEditor file)
-    {
-        var name = (parsed.GetValue(_chain), parsed.GetValue(_testnet)) switch
-        {
-            (null, var isTestnet) => (isTestnet ? KnownChains.BaseSepolia : KnownChains.Base).Name,
-            ({ } given, false) => given,
-            _ => throw CommandException.Usage("--testnet cannot be combined with --chain. Pass only one of them."),
-        };
-        return KnownChains.Find(name) is { } known ? (known.ChainId, file.GetOrAdd(known))
-            : file.Validate().FirstOrDefault(chain => chain.Name == name) is { } custom ? (custom.ChainId, file.Find(custom.ChainId)!)
-            : throw CommandException.Usage($"--chain: '{name}' is neither a built-in chain nor listed in {file.Path}. Add the chain to that file.");
     }
 }

@@ -17,7 +17,7 @@ internal static class CommandGroups
             ["lessons", "playbook", "memory", "learn", "task-types", "follow", "context", "record", "retract", "trajectories", "trajectory", "curriculum"]
         ),
         ("Tasks", ["task"]),
-        ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger"]),
+        ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger", "chain"]),
         ("Network", ["network", "peers", "connect", "identity", "reputation", "rate", "net"]),
         ("Operations", ["doctor", "logs", "config", "backup", "restore", "cluster", "akka", "completion"]),
     ];

@@ -1,0 +1,113 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace chain</c> command, which deploys this project's escrow and adds it to the chain settings.</summary>
+internal static class ChainCommand
+{
+    public static Command Create()
+    {
+        var selection = new ChainSelection(prefersConfigured: true);
+        var yes = new Option<bool>("--yes", "-y") { Description = "Pay for gas without asking for confirmation." };
+        var deploy = new Command("deploy", $"Deploy Hyperspace's own escrow unless it exists, and add it to {ChainsFile.Name}.") { yes };
+        return new Command("chain", "Set up a chain that lacks the standard escrow.")
+        {
+            selection.AddTo(deploy).WithHandler((parsed, cancellationToken) => RunAsync(parsed, selection, parsed.GetValue(yes), cancellationToken)),
+        };
+    }
+
+    private static async Task<int> RunAsync(ParseResult parsed, ChainSelection selection, bool isConfirmed, CancellationToken cancellationToken)
+    {
+        using var peer = new WalletPeer(parsed);
+        var (file, _) = await peer.EditChainsAsync(cancellationToken);
+        var (id, entry) = selection.Select(parsed, file);
+        var (chain, address) = (file.Validate().Single(c => c.ChainId == id), EvmAddress.Checksummed(EscrowDeployment.Address.Span));
+        if (chain.Escrow is { } other && !other.Span.SequenceEqual(EscrowDeployment.Address.Span))
+        {
+            throw new CommandException(
+                $"Chain {chain.Name} already uses the escrow {EvmAddress.Checksummed(other.Span)}, which may hold deposits. Nothing was changed. "
+                    + $"To replace it, close its channels, remove 'escrow' from {file.Path} and restart the peer."
+            );
+        }
+
+        var plan = await PlanAsync(chain, peer, cancellationToken);
+        string? hash = null;
+        if (!plan.Exists)
+        {
+            if (!isConfirmed)
+            {
+                var question = $"Deploy the escrow on {chain.Name} (chain {id}) for about {EscrowDeployment.FormatEther(plan.FeeWei)} in gas?";
+                await Confirmation.ConfirmAsync(question, "No transaction was sent.", "deploy the escrow", cancellationToken);
+            }
+
+            // The peer must know the chain to send the transaction, but must not offer the escrow before it exists.
+            hash = await peer.SaveAsync(file, cancellationToken) is { } restart
+                ? throw new CommandException($"{restart} No transaction was sent. Repeat this command afterward.")
+                : await DeployAsync(parsed, id, cancellationToken);
+        }
+
+        entry["escrow"] = address;
+        var warning = await peer.SaveAsync(file, cancellationToken);
+        if (parsed.GetValue(CommonOptions.Json))
+        {
+            var result = new JsonObject
+            {
+                ["chain"] = chain.Name,
+                ["chainId"] = id,
+                ["escrow"] = address,
+                ["transactionHash"] = hash,
+                ["warnings"] = warning is null ? new JsonArray() : new JsonArray(warning),
+            };
+            Print.Fields(result, json: true);
+            return 0;
+        }
+
+        string?[] lines =
+        [
+            hash is null
+                ? $"The escrow already exists on {chain.Name} at {address}. No transaction was sent."
+                : $"Deployed the escrow on {chain.Name} at {address}.",
+            hash is null ? null : $"Transaction: {hash}",
+            $"Saved the address in {file.Path}. Run this command on the other peers too. They need no gas for it.",
+            "In this escrow, each side pays its own gas, and a seller that is offline for 15 minutes can lose unclaimed earnings.",
+            warning is null ? null : $"Warning: {warning}",
+        ];
+        Console.Out.WriteLine(string.Join(Environment.NewLine, lines.OfType<string>()));
+        return 0;
+    }
+
+    private static async Task<DeploymentPlan> PlanAsync(ChainOptions chain, WalletPeer peer, CancellationToken cancellationToken)
+    {
+        using var waiting = ProgressIndicator.Start("Checking the chain");
+        var plan = await EscrowDeployment.PlanAsync(chain, peer.Address, cancellationToken);
+
+        // A stopped peer may hold signed transactions whose nonces the node has not seen, so this command never signs one itself.
+        return plan.Refusal is { } refusal ? throw new CommandException(refusal.Message, refusal.Code)
+            : plan.Exists || peer.IsRunning ? plan
+            : throw new CommandException(
+                $"Chain {chain.Name} does not have the escrow yet, and only a running peer can deploy it. No transaction was sent. "
+                    + "Run 'hyperspace start --detach', then repeat this command."
+            );
+    }
+
+    private static async Task<string?> DeployAsync(ParseResult parsed, ulong chainId, CancellationToken cancellationToken)
+    {
+        using var waiting = ProgressIndicator.Start("Deploying the escrow");
+        using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
+        try
+        {
+            return (string?)(await client.CallAsync("wallet.deployEscrow", new JsonObject { ["chainId"] = chainId }, cancellationToken))!["transactionHash"];
+        }
+        catch (CommandException e)
+        {
+            throw new CommandException($"{e.Message} To finish the setup, repeat this command. The escrow is never deployed twice.", e.Code);
+        }
+    }
+}

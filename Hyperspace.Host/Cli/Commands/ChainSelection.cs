@@ -1,0 +1,65 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The options with which a command selects a chain and its node.</summary>
+/// <param name="prefersConfigured">Whether the default is the first configured chain instead of Base.</param>
+internal sealed class ChainSelection(bool prefersConfigured)
+{
+    private readonly bool _prefersConfigured = prefersConfigured;
+
+    private readonly Option<bool> _testnet = new("--testnet") { Description = "Use Base Sepolia, whose USDC has no value, instead of Base." };
+
+    private readonly Option<string?> _chain = new("--chain")
+    {
+        Description = $"The name of a built-in chain, or of a chain in {ChainsFile.Name} (default: {(prefersConfigured ? "its first chain, or " : "")}base).",
+        HelpName = "name",
+    };
+
+    /// <summary>The <c>--rpc-url</c> option.</summary>
+    public Option<string?> RpcUrl { get; } =
+        new("--rpc-url") { Description = "The chain's JSON-RPC URL, or env:NAME (default: the saved URL, or the chain's public endpoint).", HelpName = "url" };
+
+    /// <summary>Returns the value of a URL option. The error for an invalid value names the option, but not the value, which may contain an API key.</summary>
+    public static string? GetUrl(ParseResult parsed, Option<string?> option) =>
+        parsed.GetValue(option) is var url && url?.Split(':')[0].ToLowerInvariant() is null or "http" or "https" or "env" or ChainsFile.NoFacilitator
+            ? url
+            : throw CommandException.Usage($"{option.Name} must start with http://, https:// or env:. Nothing was changed.");
+
+    /// <summary>Adds the options to a command.</summary>
+    public Command AddTo(Command command)
+    {
+        foreach (var option in (Option[])[_testnet, _chain, RpcUrl])
+        {
+            command.Add(option);
+        }
+
+        return command;
+    }
+
+    /// <summary>Returns the selected chain's entry, with the selected node. Adds the entry of a built-in chain if it is missing.</summary>
+    /// <exception cref="CommandException">The options are invalid.</exception>
+    public (ulong ChainId, JsonObject Entry) Select(ParseResult parsed, ChainsFileEditor file)
+    {
+        var name = (parsed.GetValue(_chain), parsed.GetValue(_testnet)) switch
+        {
+            (null, true) => KnownChains.BaseSepolia.Name,
+            (null, false) => _prefersConfigured && file.Validate() is [var first, ..] ? first.Name : KnownChains.Base.Name,
+            ({ } given, false) => given,
+            _ => throw CommandException.Usage("--testnet cannot be combined with --chain. Pass only one of them."),
+        };
+        var (id, entry) =
+            KnownChains.Find(name) is { } known ? (known.ChainId, file.GetOrAdd(known))
+            : file.Validate().FirstOrDefault(chain => chain.Name == name) is { } custom ? (custom.ChainId, file.Find(custom.ChainId)!)
+            : throw CommandException.Usage($"--chain: '{name}' is neither a built-in chain nor listed in {file.Path}. Add the chain to that file.");
+        if (GetUrl(parsed, RpcUrl) is { } rpcUrl)
+        {
+            entry["rpcUrl"] = rpcUrl;
+        }
+
+        return (id, entry);
+    }
+}
