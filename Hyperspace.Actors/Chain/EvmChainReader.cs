@@ -13,7 +13,7 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
 
     /// <inheritdoc/>
     public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) =>
-        CallAsync(options.Token.Address, TokenCalls.BalanceOf(owner.Span), returnData => new AbiWords(returnData).UInt256(0), cancellationToken);
+        CallAsync(options.Token.Address, TokenCalls.BalanceOf(owner.Span), ReadBalance, cancellationToken);
 
     /// <inheritdoc/>
     public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken) =>
@@ -50,6 +50,11 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
             : $"The contract at {address} on chain {options.ChainId} ({options.Name}) does not report the EIP-712 domain '{domainName}', version 1, for that "
                 + "chain and address. Check the address and the RPC URL.";
     }
+
+    private BigInteger ReadBalance(byte[] returnData) =>
+        returnData.Length > 0
+            ? new AbiWords(returnData).UInt256(0)
+            : throw new FormatException($"There is no token contract at {Hex.Checksummed(options.Token.Address.Span)}. Check the contract address.");
 
     private bool IsDomain(byte[] returnData, string name, ReadOnlySpan<byte> escrow)
     {

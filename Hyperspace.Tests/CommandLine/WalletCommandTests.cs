@@ -57,6 +57,82 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
     }
 
     [ThoroughFact]
+    public async Task Fund_waits_for_tokens_while_the_peer_is_stopped()
+    {
+        var chain = await fixture.ChainAsync();
+        await chain.MineAsync(KnownChains.Base.Confirmations);
+        using var fund = Cli.Start(null, "wallet", "fund", "--json", "--rpc-url", chain.Options.RpcUrl.ToString(), "--data", _data);
+        try
+        {
+            var configured = JsonNode.Parse((await fund.StandardOutput.ReadLineAsync().WaitAsync(HangGuard.Timeout))!)!;
+            await chain.MintAsync(EvmAddress.TryParse((string?)configured["address"]), 1);
+            var funded = await Cli.WaitForExitAsync(fund);
+
+            Assert.Equal((0m, 0, 0.000001m), ((decimal)configured["balance"]!, funded.ExitCode, (decimal)JsonNode.Parse(funded.Output)!["balance"]!));
+        }
+        finally
+        {
+            fund.Kill();
+        }
+    }
+
+    [ThoroughFact]
+    public async Task Dead_node_gives_an_unknown_balance_and_its_url_stays_secret()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_data, "chains.json"), """{"chains":[{"chain":"base-sepolia","rpcUrl":"http://127.0.0.1:9/s3cret"}]}""");
+
+        var balance = await Cli.RunAsync(null, "wallet", "balance", "--data", _data);
+
+        Assert.Equal(1, balance.ExitCode);
+        Assert.Matches(@"no value\)\s+balance +unknown", balance.Output);
+        Assert.Contains("Check rpcUrl", balance.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cret", balance.Output + balance.Errors, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task Missing_token_contract_is_named()
+    {
+        var chain = (await fixture.ChainAsync()).Options with { Token = KnownChains.BaseSepolia.Token! };
+
+        var status = await ChainStatus.ReadAsync(chain, new byte[20], HangGuard.Timeout, default);
+
+        Assert.Contains("no token contract at 0x036C", status.Problem, StringComparison.Ordinal);
+    }
+
+    [ThoroughTheory]
+    [InlineData("0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAee", "typo")]
+    [InlineData("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "earnings would be lost")]
+    public async Task Mistyped_address_or_token_contract_is_refused_as_payout(string address, string error)
+    {
+        var payout = await Cli.RunAsync(null, "wallet", "payout", address, "--data", _data);
+
+        Assert.Contains(error, payout.Errors, StringComparison.Ordinal);
+        Assert.False(File.Exists(Path.Combine(_data, "chains.json")));
+    }
+
+    [ThoroughFact]
+    public async Task Payout_states_the_shorter_offline_limit_of_our_own_escrow()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_data, "chains.json"), $$"""{"chains":[{"chain":"base","escrow":"{{Payout}}"}]}""");
+
+        Assert.Contains("less than 15 minutes", (await Cli.RunAsync(null, "wallet", "payout", "--data", _data)).Output, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Exported_key_is_imported_into_a_new_directory_and_stays_encrypted()
+    {
+        var wallet = IdentityStore.LoadOrCreate(_data, TimeProvider.System).Wallet;
+        var password = new Dictionary<string, string> { [WalletPassword.Variable] = "correct horse" };
+        var (file, other) = (Path.Combine(_data, "exported.json"), Path.Combine(_data, "other"));
+
+        Assert.Equal("", (await Cli.RunAsync(password, "wallet", "export", file, "--data", _data)).Errors);
+        Assert.Equal("", (await Cli.RunAsync(password, "wallet", "import", file, "--data", other)).Errors);
+
+        Assert.Equal(wallet.Address.ToArray(), IdentityStore.FindWalletAddress(other));
+        Assert.True(IdentityStore.IsWalletEncrypted(other));
+    }
+
+    [ThoroughFact]
     public async Task Encrypted_key_leaves_no_plain_copy_and_starts_a_background_peer_only_with_its_password()
     {
         var wallet = (Secp256k1Wallet)IdentityStore.LoadOrCreate(_data, TimeProvider.System).Wallet;

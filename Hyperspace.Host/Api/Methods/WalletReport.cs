@@ -1,6 +1,7 @@
 using System.Numerics;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Common;
 using Dto = Hyperspace.Client.Api;
@@ -31,6 +32,10 @@ internal static class WalletReport
             channels is null ? [] : [.. FindUnconfiguredChains(options.Chains, channels), .. FindDepositProblems(channels)]
         );
     }
+
+    /// <summary>Returns the shortest withdrawal delay of a chain's escrows.</summary>
+    public static TimeSpan GetWithdrawDelay(ChainOptions chain) =>
+        chain is { Escrow: null, LegacyEscrow: null } ? chain.WithdrawDelay : EscrowDeployment.WithdrawDelay;
 
     /// <summary>Converts micro-units to whole tokens.</summary>
     public static decimal ToTokens(BigInteger micro) => Divide(micro, MicroPerToken);
@@ -76,7 +81,7 @@ internal static class WalletReport
             status.Problem is null ? Divide(status.GasWei, WeiPerCoin) : null,
             chain.PayoutAddress is { } payout ? EvmAddress.Checksummed(payout.Span) : null,
             chain.FacilitatorUrl is not null,
-            (long)chain.WithdrawDelay.TotalSeconds,
+            (long)GetWithdrawDelay(chain).TotalSeconds,
             channels is null ? null : Sum(chain.ChainId, channels),
             status.Problem is { } problem ? [$"{problem} Check rpcUrl in {ChainsFile.Name}."] : []
         );

@@ -90,6 +90,11 @@ internal static class WalletKeyCommands
                     throw new CommandException($"{path} already exists. Specify a new file.");
                 }
 
+                if (parsed.GetValue(file)!.Directory is { Exists: false } directory)
+                {
+                    throw new CommandException($"The directory {directory.FullName} does not exist. Create it, or specify another file.");
+                }
+
                 // Otherwise a mistyped --data would back up a new, empty wallet.
                 if (!IdentityStore.Exists(data))
                 {

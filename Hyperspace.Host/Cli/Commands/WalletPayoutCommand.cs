@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -85,7 +86,7 @@ internal static class WalletPayoutCommand
                 ? $"- {title} is a testnet. Buyers pay for your tools with tokens that have no value."
                 : $"- Check that you can receive {currency} on {title} (chain {configured.Chain.ChainId}) at this address. Payments cannot be reversed.",
             "- Channels that are already open keep their payout address until they close.",
-            $"- Keep the peer offline for less than {FormatDelay(configured.Chain.WithdrawDelay)} at a time. "
+            $"- Keep the peer offline for less than {FormatDelay(WalletReport.GetWithdrawDelay(configured.Chain))} at a time. "
                 + "After that, buyers can withdraw the earnings that it has not claimed.",
             configured.HasFacilitator
                 ? $"- {configured.FacilitatorName} pays for gas, so the peer needs no funds."
@@ -115,7 +116,8 @@ internal static class WalletPayoutCommand
         );
     }
 
-    private static JsonObject ToJson(ChainOptions chain, string payout) => ToJson(chain.Name, chain.ChainId, payout, (long)chain.WithdrawDelay.TotalSeconds);
+    private static JsonObject ToJson(ChainOptions chain, string payout) =>
+        ToJson(chain.Name, chain.ChainId, payout, (long)WalletReport.GetWithdrawDelay(chain).TotalSeconds);
 
     private static JsonObject ToJson(string chain, ulong chainId, string payout, long withdrawDelaySeconds) =>
         new()
