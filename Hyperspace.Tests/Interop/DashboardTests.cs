@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
 using Hyperspace.Tests.Memory;
 
 namespace Hyperspace.Tests.Interop;
@@ -51,6 +53,19 @@ public sealed class DashboardTests
         Skip.If(missing is not null, missing);
         await using var network = await MemoryNetwork.StartAsync(2, strangers: true, configure: (i, o) => o with { DisplayName = i == 0 ? "seller" : "buyer" });
         var (seller, buyer) = (network.Members[0], network.Members[1].Peer);
+        await using var chain = await LocalChain.StartAsync(31337);
+        var chains = JsonNode.Parse(chain.ChainsFile)!;
+        chains["chains"]![0]!["escrow"] = Hex.Encode(chain.Options.Escrow!.Value.Span);
+        chains["chains"]![0]!["batchEscrow"] = false;
+        chains["chains"]!.AsArray().Add(new JsonObject { ["chain"] = "base-sepolia", ["rpcUrl"] = "http://127.0.0.1:9" });
+        foreach (var member in network.Members)
+        {
+            // The peers run on credit until the script reloads their chains.
+            var wallet = (await member.CallAsync("wallet.get", new { }))!;
+            await chain.FundAsync(EvmAddress.TryParse((string?)wallet["address"]), 3_000_000);
+            await File.WriteAllTextAsync((string)wallet["chainsFile"]!, chains.ToJsonString());
+        }
+
         var link = (await seller.CallAsync("dashboard.link", new { }))!["url"]!.GetValue<string>();
         var (buyerToken, sellerToken) = (await File.ReadAllTextAsync(buyer.TokenFile), await File.ReadAllTextAsync(seller.Peer.TokenFile));
         var seen = await NpmFolder.RunScriptAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), buyerToken, sellerToken);
@@ -63,6 +78,7 @@ public sealed class DashboardTests
               "activity": "+0.02 USDC",
               "usedBy": "Used by buyer: helped 1×",
               "notes": ["Staging is reset on Sundays."],
+              "funds": ["2.80 USDC", "0.40 USDC", "0.00 USDC", "0.01 USDC", "0.20 USDC"],
               "problems": [],
               "price": 0.05
             }

@@ -13,10 +13,12 @@ import { Sessions } from './views/sessions'
 import { Shared } from './views/shared'
 import { Tasks } from './views/tasks'
 import { Tools } from './views/tools'
+import { Wallet } from './views/wallet'
 
 const views = [
   { name: '', title: 'Overview', icon: 'M3 10a7 7 0 1 0 14 0 7 7 0 0 0-14 0M10 10 5.5 6M10 10l5-2M10 10l2 5.5', View: Overview },
   { name: 'tools', title: 'Tools', icon: 'M4 6.5h12M4 10h12M4 13.5h7', View: Tools },
+  { name: 'wallet', title: 'Wallet', icon: 'M3.5 6.5h13v9h-13zM3.5 6.5l10-3v3M13 11h1', View: Wallet },
   { name: 'sessions', title: 'Sessions', icon: 'M3.5 5.5h13v9h-13zM3.5 8.5h13M6.5 12h3', View: Sessions },
   { name: 'tasks', title: 'Tasks', icon: 'M5 4v12M5 7h5M5 13h5M12 5h4v4h-4zM12 11h4v4h-4z', View: Tasks },
   { name: 'lessons', title: 'Lessons', icon: 'M4 4.5h5a1 1 0 0 1 1 1v10a1 1 0 0 0-1-1H4zM16 4.5h-5a1 1 0 0 0-1 1v10a1 1 0 0 1 1-1h5z', View: Lessons },

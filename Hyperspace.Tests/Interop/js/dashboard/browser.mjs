@@ -10,7 +10,7 @@ const axe = readFileSync(fileURLToPath(import.meta.resolve('axe-core/axe.min.js'
 export const launch = (args = []) =>
   chromium.launch({
     executablePath: process.env.PATH.split(delimiter).flatMap(folder => names.map(name => join(folder, name))).find(existsSync),
-    args: ['--disable-gpu', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []), ...args],
+    args: ['--disable-gpu', '--disable-background-networking', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []), ...args],
   })
 
 /** Returns the serious and critical accessibility violations that axe finds on the page. */

@@ -163,8 +163,30 @@ try {
   await page.getByRole('button', { name: 'Delete note: The door code' }).waitFor({ state: 'detached' })
   seen.notes = (await sell('memory.list', {})).map(note => note.content)
 
+  // Add a working chain and a chain whose node is down. Then earn over two funded channels, close the first, and make a deposit.
+  await page.getByRole('link', { name: 'Wallet' }).click()
+  await page.getByText('No chain is configured').waitFor()
+  for (const side of [buy, sell]) await side('wallet.reloadChains', {})
+  async function replaceChannel(payer, payee) {
+    const { channelId, peerId } = (await payer('micropayments.channel.list', {})).find(c => c.side === 'payer' && c.phase === 'open')
+    await payer('micropayments.channel.close', { channelId })
+    await until('the close to be final', async () => (await payee('micropayments.channel.get', { channelId })).phase === 'closed')
+
+    // Otherwise the payer would wait 15 seconds before it asks the payee again.
+    await until('the payer to see the close', async () => (await payer('micropayments.channel.close', { channelId })).phase === 'closed')
+    return (await payer('micropayments.channel.open', { payee: peerId, budget: 0.4, chain: 31337 })).channelId
+  }
+  for (const amount of [0.2, 0.01]) await buy('micropayments.channel.pay', { channelId: await replaceChannel(buy, sell), amount })
+  await replaceChannel(sell, buy)
+  await page.getByRole('button', { name: 'Refresh' }).click()
+  const funds = page.getByRole('region', { name: 'Funds on local' }).locator('.money', { hasText: 'USDC' })
+  await funds.getByText('0.40').waitFor()
+  seen.funds = await funds.allInnerTexts()
+  await page.getByRole('region', { name: 'Needs attention' }).getByText('base-sepolia').first().waitFor()
+  await page.getByRole('region', { name: 'Funds on base-sepolia' }).getByText('Unknown').first().waitFor()
+
   seen.problems = []
-  for (const view of ['Overview', 'Tools', 'Sessions', 'Tasks', 'Lessons', 'Memory', 'Circles', 'Shared', 'Health']) {
+  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await page.waitForFunction(() => !document.querySelector('.waiting'))
