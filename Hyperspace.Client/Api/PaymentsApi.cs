@@ -44,7 +44,7 @@ public sealed record MicropaymentsChannelPay(
 [Method("micropayments.channel.topUp")]
 public sealed record MicropaymentsChannelTopUp([MaxLength(66)] string ChannelId, decimal Amount) : IRequest<Channel>;
 
-/// <summary>Closes a channel. The spent amount is settled, and the rest of the deposit is refunded.</summary>
+/// <summary>Closes a channel. An escrow pays the amount spent and refunds the rest. On credit, no money moves and the debt remains.</summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 [Method("micropayments.channel.close"), Repeatable]
 public sealed record MicropaymentsChannelClose([MaxLength(66)] string ChannelId) : IRequest<Channel>;
@@ -136,20 +136,24 @@ public sealed record BridgeSettleMpp(
 /// <param name="Currency">The currency of all amounts.</param>
 /// <param name="Vouchers">The number of payments made over the channel.</param>
 /// <param name="Phase">
-/// The lifecycle phase: "open", "closing" (the final amount is fixed), "closed" (settled), or "replaced" (used up and superseded by a new channel). Close a
+/// The lifecycle phase: "open", "closing" (the final amount is fixed), "closed", or "replaced" (used up and superseded by a new channel). Close a
 /// replaced channel to recover the rest of its deposit.
 /// </param>
 /// <param name="OnChain">Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit.</param>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="CallRefunds">The total amount refunded for failed calls.</param>
-/// <param name="Settled">The amount settled to the payee, or null before settlement.</param>
-/// <param name="Refunded">The part of the deposit that was returned to the payer, or null until the channel is closed.</param>
+/// <param name="Settled">
+/// The amount that the escrow has released to the payee, or null if it is not known yet. If onChain is false, no money has moved, and this field only repeats
+/// onCredit for compatibility.
+/// </param>
+/// <param name="Refunded">The unspent part of the deposit, or null until the channel is closed. An escrow returns it to the payer.</param>
 /// <param name="Signed">The highest cumulative amount that the payer has signed. Present only on the payer side.</param>
 /// <param name="InFlight">Whether a payment is in flight. Present only on the payer side.</param>
 /// <param name="Opening">Whether the channel is awaiting confirmation by the payee. Present only on the payer side.</param>
 /// <param name="ToppingUpTo">The increased deposit that is awaiting confirmation by the payee. Present only on the payer side, during a top-up.</param>
 /// <param name="Spent">The part of the accepted amount that has been spent. Present only on the payee side.</param>
 /// <param name="Open">Whether the channel accepts payments. Present only on the payee side.</param>
+/// <param name="OnCredit">The total that the channel added to the payer's debt. Present only for a closed credit channel.</param>
 public sealed record Channel(
     [AllowedValues("payer", "payee")] string Side,
     string? ChannelId,
@@ -169,7 +173,8 @@ public sealed record Channel(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Opening = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] decimal? ToppingUpTo = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] decimal? Spent = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Open = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Open = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] decimal? OnCredit = null
 );
 
 /// <summary>The result of a manual payment over a channel.</summary>

@@ -74,7 +74,7 @@ public sealed record NodeWatch : IRequest<PeerEvents>;
 [Method("node.connect"), Repeatable]
 public sealed record NodeConnect([MaxLength(1024)] string Multiaddr) : IRequest<DialledPeer>;
 
-/// <summary>Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or settles their payments.</summary>
+/// <summary>Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or resolves their payments.</summary>
 [Method("node.stop"), Repeatable]
 public sealed record NodeStop : IRequest<StoppingPeer>;
 

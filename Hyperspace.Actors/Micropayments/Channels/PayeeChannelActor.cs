@@ -143,7 +143,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 Context.SetReceiveTimeout(IdleTimeout);
                 break;
             case PayeeChannelEvents.Closed closed:
-                Log.Info("Incoming channel {0} closed; settled {1}", State.ChannelId, ToAmount(closed.SettledMicro));
+                Log.Info("Incoming channel {0} closed with a total of {1}", State.ChannelId, ToAmount(closed.SettledMicro));
                 ReleaseCredit();
                 break;
             case PayeeChannelEvents.EscrowObserved seen:

@@ -179,6 +179,7 @@ internal static class ApiResults
             channel.Phase == ChannelPhase.Closed ? channel.Refunded.ToDecimal() : null
         )
         {
+            OnCredit = channel is { OnChain: false, Phase: ChannelPhase.Closed } ? channel.Settled.ToDecimal() : null,
             Signed = channel.Signed.ToDecimal(),
             InFlight = channel.InFlight,
             Opening = channel.Opening,
@@ -202,6 +203,7 @@ internal static class ApiResults
             channel.Phase == ChannelPhase.Closed ? channel.Refunded.ToDecimal() : null
         )
         {
+            OnCredit = channel is { OnChain: false, Phase: ChannelPhase.Closed } ? channel.Settled.ToDecimal() : null,
             Spent = channel.Spent.ToDecimal(),
             Open = channel.Open,
         };

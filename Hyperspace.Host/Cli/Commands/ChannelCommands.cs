@@ -18,6 +18,7 @@ internal static class ChannelCommands
         "spent",
         "currency",
         "onChain",
+        "onCredit",
         "settled",
         "refunded",
     ];
@@ -99,19 +100,43 @@ internal static class ChannelCommands
                     ),
                 Print.Fields
             ),
-            new Command("close", "Close a channel, settle the amount spent and refund the remaining deposit.") { id }.WithApiCall(
+            new Command("close", "Close a channel. An escrow pays the amount spent and refunds the rest. On credit, the debt remains.") { id }.WithApiCall(
                 (parsed, client, ct) => client.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = parsed.GetValue(id) }, ct),
-                Print.Fields
+                PrintChannel
             ),
             new Command("list", "List incoming and outgoing channels.").WithApiCall(
                 (_, client, ct) => client.CallAsync("micropayments.channel.list", null, ct),
-                result => Print.Table(result, Columns)
+                result => Print.Table(new JsonArray([.. result!.AsArray().Select(ForDisplay)]), Columns)
             ),
             new Command("get", "Show a channel's details.") { id }.WithApiCall(
                 (parsed, client, ct) => client.CallAsync("micropayments.channel.get", new JsonObject { ["channelId"] = parsed.GetValue(id) }, ct),
-                Print.Fields
+                PrintChannel
             ),
         };
+    }
+
+    private static void PrintChannel(JsonNode? channel)
+    {
+        Print.Fields(ForDisplay(channel));
+        if ((decimal?)channel!["onCredit"] > 0)
+        {
+            Console.Out.WriteLine(
+                "This channel ran on credit, so closing it moved no money. To see the debts, run 'hyperspace ledger balances --prefix peer:'."
+            );
+        }
+    }
+
+    /// <summary>Omits the API's <c>settled</c> and <c>refunded</c> fields from a credit channel, which moves no money.</summary>
+    private static JsonObject ForDisplay(JsonNode? channel)
+    {
+        var fields = channel!.DeepClone().AsObject();
+        if (!(bool)fields["onChain"]!)
+        {
+            fields.Remove("settled");
+            fields.Remove("refunded");
+        }
+
+        return fields;
     }
 
     private static bool IsAccepted(JsonNode? payment) => payment!["outcome"]!.GetValue<string>() == "accepted";

@@ -90,8 +90,8 @@ internal sealed record DemoReport(
             .AddColumn(new TableColumn("B").RightAligned())
             .AddColumn(new TableColumn("C").RightAligned());
         AddRow(table, "spent by sessions, USDC", Money.Select(m => $"{m.SpentBySessions:0.######}"));
-        AddRow(table, "paid over channels, USDC", Money.Select(m => $"{m.PaidOverChannels:0.######}"));
-        AddRow(table, "received, USDC", Money.Select(m => $"{m.Received:0.######}"));
+        AddRow(table, "bought on credit, USDC", Money.Select(m => $"{m.PaidOverChannels:0.######}"));
+        AddRow(table, "sold on credit, USDC", Money.Select(m => $"{m.Received:0.######}"));
         AddRow(table, "gossip messages published", Gossip.Select(g => $"{g.Published}"));
         AddRow(table, "gossip messages received", Gossip.Select(g => $"{g.Delivered}"));
         AnsiConsole.Write(table);

@@ -67,11 +67,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         Require(DemoReport.GetSuccessRate(before) < 1, "Demo failed: C answered every question on its own, so there was nothing to learn.");
 
         var toolForA = await RunStepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {GetToolName(t)} on B");
-        var runsOfA = await RunStepAsync(
-            "run, settle",
-            () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken),
-            DescribeRuns
-        );
+        var runsOfA = await RunStepAsync("run", () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken), DescribeRuns);
         Require(QuestionsOfA.All(q => runsOfA.Any(r => r.Question == q && r.Solved)), "Demo failed: A did not answer all its questions.");
 
         await WriteLessonAsync(a, runsOfA.First(r => r.Solved), cancellationToken);
@@ -95,7 +91,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
 
         var all = new[] { a, b, c };
         var money = await RunStepAsync(
-            "settle",
+            "ledger",
             () =>
                 VerifyBalancesAsync(
                     all,
@@ -331,7 +327,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     private static string DescribeBalances(IReadOnlyList<DemoMoney> balances) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"balances match: A paid {balances[0].PaidOverChannels}, C paid {balances[2].PaidOverChannels}, B received {balances[1].Received} USDC"
+            $"balances match: A owes {balances[0].PaidOverChannels}, C owes {balances[2].PaidOverChannels}, B is owed {balances[1].Received} USDC"
         );
 
     private static double Median(IEnumerable<double> values)

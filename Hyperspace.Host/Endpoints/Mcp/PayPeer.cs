@@ -70,8 +70,9 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
             );
         }
 
+        var channel = await run.Api.CallAsync(new MicropaymentsChannelGet(payment.ChannelId), cancellationToken);
         run.RemoveIdempotencyKey(call);
-        return TextResult($"Paid {payment.Cost} USDC to {payee}.");
+        return TextResult($"Paid {payment.Cost} USDC to {payee}{(channel.OnChain ? "" : " on credit. The user now owes this amount")}.");
     }
 
     private async Task<ChannelPayment> BeginAsync(AgentRun run, string payee, Arguments args, string call, CancellationToken cancellationToken)

@@ -225,7 +225,10 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         // Repeating a payment after the first one has returned makes a second payment.
         for (var i = 1; i <= 2; i++)
         {
-            Assert.Equal($"Paid 0.3 USDC to {_seller.PeerId}.", await CallSuccessfullyAsync(client, "pay", Payment(0.3m)));
+            Assert.Equal(
+                $"Paid 0.3 USDC to {_seller.PeerId} on credit. The user now owes this amount.",
+                await CallSuccessfullyAsync(client, "pay", Payment(0.3m))
+            );
             Assert.Equal(before + (0.3m * i), await PaidAsync());
         }
 
@@ -247,7 +250,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         await api.CallAsync(new Client.Api.MicropaymentsChannelPay(channel.ChannelId!, 0.1m, "a review", "begun", session));
         var again = Payment(0.1m);
         again["unfinished"] = $"{session} {channel.ChannelId} begun";
-        Assert.Equal($"Paid 0.1 USDC to {_seller.PeerId}.", await CallSuccessfullyAsync(client, "pay", again));
+        Assert.Equal($"Paid 0.1 USDC to {_seller.PeerId} on credit. The user now owes this amount.", await CallSuccessfullyAsync(client, "pay", again));
         Assert.Equal(before + 0.7m, await PaidAsync());
 
         Dictionary<string, object?> Payment(decimal amount) =>

@@ -8,7 +8,7 @@ export interface PaymentChannel extends Channel {
   pay(amount: number | string, memo?: string, more?: { requestId?: string; sessionId?: string }): Promise<ChannelPayment>
   /** Adds funds to the channel's deposit. */
   topUp(amount: number | string): Promise<this>
-  /** Closes the channel: settles the amount spent and refunds the remainder. */
+  /** Closes the channel. An escrow pays the amount spent and refunds the rest. On credit, the debt remains. */
   close(): Promise<this>
 }
 

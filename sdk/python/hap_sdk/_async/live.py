@@ -70,7 +70,7 @@ class PayChannel(api.Channel, Live):
         return self._apply(await self._caller.call("micropayments.channel.topUp", {"channelId": self.channel_id, "amount": amount}, PayChannel))
 
     async def close(self) -> PayChannel:
-        """Close the channel: settle the amount spent and refund the remainder."""
+        """Close the channel. An escrow pays the amount spent and refunds the rest. On credit, the debt remains."""
         return self._apply(await self._caller.call("micropayments.channel.close", {"channelId": self.channel_id}, PayChannel))
 
     def _apply(self, response: PayChannel) -> PayChannel:
