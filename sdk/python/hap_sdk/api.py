@@ -313,8 +313,8 @@ class Channel(Record):
     vouchers: int
     """The number of payments made over the channel."""
     phase: str
-    """The lifecycle phase: "open", "closing" (the final amount is fixed), "closed" (settled), or "replaced" (used up and superseded by a
-    new channel). Close a replaced channel to recover the rest of its deposit."""
+    """The lifecycle phase: "open", "closing" (the final amount is fixed), "closed", or "replaced" (used up and superseded by a new
+    channel). Close a replaced channel to recover the rest of its deposit."""
     on_chain: bool
     """Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit."""
     chain_id: int
@@ -322,9 +322,10 @@ class Channel(Record):
     call_refunds: float
     """The total amount refunded for failed calls."""
     settled: Optional[float]
-    """The amount settled to the payee, or null before settlement."""
+    """The amount that the escrow has released to the payee, or null if it is not known yet. If on_chain is false, no money has moved,
+    and this field only repeats on_credit for compatibility."""
     refunded: Optional[float]
-    """The part of the deposit that was returned to the payer, or null until the channel is closed."""
+    """The unspent part of the deposit, or null until the channel is closed. An escrow returns it to the payer."""
     signed: Optional[float]
     """The highest cumulative amount that the payer has signed. Present only on the payer side."""
     in_flight: Optional[bool]
@@ -337,6 +338,8 @@ class Channel(Record):
     """The part of the accepted amount that has been spent. Present only on the payee side."""
     open: Optional[bool]
     """Whether the channel accepts payments. Present only on the payee side."""
+    on_credit: Optional[float]
+    """The total that the channel added to the payer's debt. Present only for a closed credit channel."""
 
 
 class ChannelFunds(Record):
@@ -538,6 +541,15 @@ class DefaultAudience(Record):
     """A circle's name, or "private". Pass it as the "audience" parameter of other methods."""
     share_results: bool
     """Whether the runs that agents report over MCP include tool results."""
+
+
+class DeployedEscrow(Record):
+    """Hyperspace's own escrow on a chain."""
+
+    address: str
+    """The escrow's address, which is the same on every chain."""
+    transaction_hash: Optional[str]
+    """The hash of the deployment, or null if the escrow already existed."""
 
 
 class Diagnosis(Record):
@@ -869,6 +881,17 @@ class KnownTaskType(Record):
     """The number of connected peers that follow the task type."""
     score: float
     """The relevance of the name to the query, from 0 to 1. The score is 1 if the request had no query."""
+
+
+class LedgerLinePage(Record):
+    """A page of the lines of all ledger accounts."""
+
+    lines: List[StatementLine]
+    """The lines, oldest first. The lines of one entry can span two pages."""
+    next: Optional[str]
+    """The value of the after parameter for the next page, or null if this is the last page."""
+    compacted: bool
+    """Whether the oldest entries have been replaced with totals (--ledger-retention). Balances still include those entries."""
 
 
 class Lesson(Record):
@@ -1623,6 +1646,12 @@ class StatementLine(Record):
     """The account balance after this line."""
     currency: str
     """The currency of the amount and the balance."""
+    account: str
+    """The account name."""
+    chain_id: Optional[int]
+    """The EIP-155 ID of the transaction's chain, or null if transaction_hash is null."""
+    transaction_hash: Optional[str]
+    """The hash of the transaction that moved the money, or null if there is none or its hash is unknown."""
 
 
 class StoppingPeer(Record):
@@ -1941,7 +1970,7 @@ class WalletChain(Record):
     facilitator: bool
     """Whether a facilitator is configured to pay for gas."""
     withdraw_delay_seconds: int
-    """The time for which a buyer must wait to withdraw a deposit without this peer's consent."""
+    """The shortest time for which a buyer must wait to withdraw a deposit without this peer's consent."""
     channels: Optional[ChannelFunds]
     """The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer."""
     problems: List[str]
@@ -2036,6 +2065,7 @@ DiskUse._records = {"stores": StoreUse}
 ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
+LedgerLinePage._records = {"lines": StatementLine}
 Lesson._records = {"ratings": PeerRating}
 LessonPage._records = {"lessons": Lesson}
 ListedSession._records = {"budget": Budget}
@@ -2091,6 +2121,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "ledger.debts",
         "ledger.income",
         "ledger.limit",
+        "ledger.lines",
         "ledger.settlements",
         "ledger.statement",
         "ledger.today",
@@ -2147,6 +2178,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "tool.unregister",
         "trust.list",
         "trust.set",
+        "wallet.deployEscrow",
         "wallet.get",
         "wallet.reloadChains",
         "wallet.transfers",

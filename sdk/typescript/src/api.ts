@@ -86,6 +86,7 @@ export const methods = {
   "ledger.debts": true,
   "ledger.income": true,
   "ledger.limit": true,
+  "ledger.lines": true,
   "ledger.paid": "reference",
   "ledger.received": "reference",
   "ledger.settlements": true,
@@ -163,6 +164,7 @@ export const methods = {
   "tool.unregister": true,
   "trust.list": true,
   "trust.set": true,
+  "wallet.deployEscrow": true,
   "wallet.get": true,
   "wallet.reloadChains": true,
   "wallet.send": false,
@@ -247,7 +249,7 @@ export interface Api {
     audit(params?: LedgerAuditParams, options?: CallOptions): Promise<Audit>
     /** Lists the balances of ledger accounts. Debits are positive and credits are negative. The balances of all accounts in a currency sum to zero. */
     balances(params?: LedgerBalancesParams, options?: CallOptions): Promise<AccountBalances>
-    /** Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically on a schedule. */
+    /** Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically on a schedule. No money moves. */
     closeRound(params?: Record<string, never>, options?: CallOptions): Promise<Settlement>
     /** Returns how much more another peer may owe this peer on credit, per currency. Debts in the opposite direction are deducted from the amount owed. Both peers see the same figures. */
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
@@ -257,6 +259,8 @@ export interface Api {
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
     /** Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The deposits of existing channels are not affected. */
     limit(params: LedgerLimitParams, options?: CallOptions): Promise<Credit[]>
+    /** Lists the lines of all ledger accounts, oldest first. Fails with CONFLICT if the line at the cursor has been compacted in the meantime. */
+    lines(params?: LedgerLinesParams, options?: CallOptions): Promise<LedgerLinePage>
     /** Records a payment that this peer made outside a payment channel. The payment reduces this peer's debt. */
     paid(params: LedgerPaidParams, options?: CallOptions): Promise<Credit[]>
     /** Records a payment that this peer received outside a payment channel. The payment reduces the payer's debt to this peer. */
@@ -314,7 +318,7 @@ export interface Api {
   }
   micropayments: {
     channel: {
-      /** Closes a channel. The spent amount is settled, and the rest of the deposit is refunded. */
+      /** Closes a channel. An escrow pays the amount spent and refunds the rest. On credit, no money moves and the debt remains. */
       close(params: MicropaymentsChannelCloseParams, options?: CallOptions): Promise<Channel>
       /** Returns a channel in which this peer is the payer or the payee. */
       get(params: MicropaymentsChannelGetParams, options?: CallOptions): Promise<Channel>
@@ -351,7 +355,7 @@ export interface Api {
     neighbours(params?: Record<string, never>, options?: CallOptions): Promise<Neighbour[]>
     /** Lists the connected peers. */
     peers(params?: Record<string, never>, options?: CallOptions): Promise<ConnectedPeer[]>
-    /** Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or settles their payments. */
+    /** Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or resolves their payments. */
     stop(params?: Record<string, never>, options?: CallOptions): Promise<StoppingPeer>
     /** Returns recent events on this peer. Over the WebSocket (/ws) or in an NDJSON response, new events then arrive as node.events notifications until the connection closes. If the client reads too slowly, older events are dropped, and the client is told how many it missed. */
     watch(params?: Record<string, never>, options?: CallOptions): Promise<PeerEvents>
@@ -441,6 +445,8 @@ export interface Api {
     set(params: TrustSetParams, options?: CallOptions): Promise<TrustSetting[]>
   }
   wallet: {
+    /** Deploys Hyperspace's own escrow at its deterministic address, unless it exists. The wallet pays for gas. If the transaction is not final within a minute, the call fails, and a repeated call waits for the same transaction. The peer uses the escrow only if chains.json lists it. */
+    deployEscrow(params: WalletDeployEscrowParams, options?: CallOptions): Promise<DeployedEscrow>
     /** Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node. */
     get(params?: Record<string, never>, options?: CallOptions): Promise<WalletSummary>
     /** Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow that the peer is using. */
@@ -770,6 +776,14 @@ export interface LedgerLimitParams {
   limit?: number | string | null | undefined
   /** The currency of the limit. Default: "USDC". */
   currency?: string | null | undefined
+}
+
+/** The parameters of ledger.lines. */
+export interface LedgerLinesParams {
+  /** The cursor after which to continue. Pass the next field of the previous page. */
+  after?: string | null | undefined
+  /** The maximum number of lines to return. Default: 1000. */
+  limit?: number | null | undefined
 }
 
 /** The parameters of ledger.paid. */
@@ -1504,6 +1518,12 @@ export interface TrustSetParams {
   relation?: "trusted" | "blocked" | "stranger" | null | undefined
 }
 
+/** The parameters of wallet.deployEscrow. */
+export interface WalletDeployEscrowParams {
+  /** The EIP-155 ID of a configured chain. */
+  chainId: number
+}
+
 /** The parameters of wallet.send. */
 export interface WalletSendParams {
   /** The ID of the transfer. A repeated call returns the same transfer. */
@@ -1796,7 +1816,7 @@ export interface Channel {
   currency: string
   /** The number of payments made over the channel. */
   vouchers: number
-  /** The lifecycle phase: "open", "closing" (the final amount is fixed), "closed" (settled), or "replaced" (used up and superseded by a new channel). Close a replaced channel to recover the rest of its deposit. */
+  /** The lifecycle phase: "open", "closing" (the final amount is fixed), "closed", or "replaced" (used up and superseded by a new channel). Close a replaced channel to recover the rest of its deposit. */
   phase: string
   /** Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit. */
   onChain: boolean
@@ -1804,9 +1824,9 @@ export interface Channel {
   chainId: number
   /** The total amount refunded for failed calls. */
   callRefunds: number
-  /** The amount settled to the payee, or null before settlement. */
+  /** The amount that the escrow has released to the payee, or null if it is not known yet. If onChain is false, no money has moved, and this field only repeats onCredit for compatibility. */
   settled: number | null
-  /** The part of the deposit that was returned to the payer, or null until the channel is closed. */
+  /** The unspent part of the deposit, or null until the channel is closed. An escrow returns it to the payer. */
   refunded: number | null
   /** The highest cumulative amount that the payer has signed. Present only on the payer side. */
   signed?: number
@@ -1820,6 +1840,8 @@ export interface Channel {
   spent?: number
   /** Whether the channel accepts payments. Present only on the payee side. */
   open?: boolean
+  /** The total that the channel added to the payer's debt. Present only for a closed credit channel. */
+  onCredit?: number
 }
 
 /** The totals of a peer's funded channels on one chain. */
@@ -2008,6 +2030,14 @@ export interface DefaultAudience {
   audience: string
   /** Whether the runs that agents report over MCP include tool results. */
   shareResults: boolean
+}
+
+/** Hyperspace's own escrow on a chain. */
+export interface DeployedEscrow {
+  /** The escrow's address, which is the same on every chain. */
+  address: string
+  /** The hash of the deployment, or null if the escrow already existed. */
+  transactionHash: string | null
 }
 
 /** The result of running diagnostics on a peer. */
@@ -2312,6 +2342,16 @@ export interface KnownTaskType {
   peers: number
   /** The relevance of the name to the query, from 0 to 1. The score is 1 if the request had no query. */
   score: number
+}
+
+/** A page of the lines of all ledger accounts. */
+export interface LedgerLinePage {
+  /** The lines, oldest first. The lines of one entry can span two pages. */
+  lines: StatementLine[]
+  /** The value of the after parameter for the next page, or null if this is the last page. */
+  next: string | null
+  /** Whether the oldest entries have been replaced with totals (--ledger-retention). Balances still include those entries. */
+  compacted: boolean
 }
 
 /** A lesson: advice that an agent or a person recorded, or that was derived from runs. */
@@ -3014,6 +3054,12 @@ export interface StatementLine {
   balance: number | string
   /** The currency of the amount and the balance. */
   currency: string
+  /** The account name. */
+  account: string
+  /** The EIP-155 ID of the transaction's chain, or null if transactionHash is null. */
+  chainId: number | null
+  /** The hash of the transaction that moved the money, or null if there is none or its hash is unknown. */
+  transactionHash: string | null
 }
 
 /** Confirms that the peer is shutting down. */
@@ -3310,7 +3356,7 @@ export interface WalletChain {
   payout: string | null
   /** Whether a facilitator is configured to pay for gas. */
   facilitator: boolean
-  /** The time for which a buyer must wait to withdraw a deposit without this peer's consent. */
+  /** The shortest time for which a buyer must wait to withdraw a deposit without this peer's consent. */
   withdrawDelaySeconds: number
   /** The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer. */
   channels: ChannelFunds | null

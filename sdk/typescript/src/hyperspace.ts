@@ -131,6 +131,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly state: StateApi
   readonly tool: ToolApi
   readonly trust: Api['trust']
+  readonly wallet: Api['wallet']
   readonly #options: HyperspaceOptions
   readonly #connection: Connection
   readonly #sessions: Sessions
@@ -157,6 +158,7 @@ export class Hyperspace implements AsyncDisposable {
     this.selfImproving = api.selfImproving
     this.shared = api.shared
     this.trust = api.trust
+    this.wallet = api.wallet
     this.gossip = { publish: api.gossip.publish, subscribe: (topic, options) => this.#subscribe(topic, options) }
     this.matrix = { ...api.matrix, ...this.#matrix() }
     this.recursive = { ...api.recursive, serve: (taskType, work, options) => this.#serve(taskType, work, options) }

@@ -509,7 +509,7 @@ class LedgerMethods(Methods):
 
     async def close_round(self) -> api.Settlement:
         """Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period.
-        Rounds also end automatically on a schedule."""
+        Rounds also end automatically on a schedule. No money moves."""
         return await self._caller.call("ledger.closeRound", {}, api.Settlement)
 
     async def credit(self, peer: str) -> List[api.Credit]:
@@ -557,6 +557,16 @@ class LedgerMethods(Methods):
         """
         params = {"peer": peer, "limit": limit, "currency": currency}
         return await self._caller.call("ledger.limit", params, api.Credit)
+
+    async def lines(self, *, after: Optional[str] = None, limit: Optional[int] = None) -> api.LedgerLinePage:
+        """Lists the lines of all ledger accounts, oldest first. Fails with CONFLICT if the line at the cursor has been compacted in the
+        meantime.
+
+        after: The cursor after which to continue. Pass the next field of the previous page.
+        limit: The maximum number of lines to return. Default: 1000.
+        """
+        params = {"after": after, "limit": limit}
+        return await self._caller.call("ledger.lines", params, api.LedgerLinePage)
 
     async def paid(
         self,
@@ -1007,7 +1017,7 @@ class MicropaymentsChannelMethods(Methods):
     """micropayments.channel.*"""
 
     async def close(self, channel_id: str) -> PayChannel:
-        """Closes a channel. The spent amount is settled, and the rest of the deposit is refunded.
+        """Closes a channel. An escrow pays the amount spent and refunds the rest. On credit, no money moves and the debt remains.
 
         channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
         """
@@ -1138,7 +1148,7 @@ class NodeMethods(Methods):
         return await self._caller.call("node.peers", {}, api.ConnectedPeer)
 
     async def stop(self) -> api.StoppingPeer:
-        """Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or settles their
+        """Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or resolves their
         payments."""
         return await self._caller.call("node.stop", {}, api.StoppingPeer)
 
@@ -1821,6 +1831,16 @@ class TrustMethods(Methods):
 
 class WalletMethods(Methods):
     """wallet.*"""
+
+    async def deploy_escrow(self, chain_id: int) -> api.DeployedEscrow:
+        """Deploys Hyperspace's own escrow at its deterministic address, unless it exists. The wallet pays for gas. If the transaction is
+        not final within a minute, the call fails, and a repeated call waits for the same transaction. The peer uses the escrow only
+        if chains.json lists it.
+
+        chain_id: The EIP-155 ID of a configured chain.
+        """
+        params = {"chainId": chain_id}
+        return await self._caller.call("wallet.deployEscrow", params, api.DeployedEscrow)
 
     async def get(self) -> api.WalletSummary:
         """Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node."""
