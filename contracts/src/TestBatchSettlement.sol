@@ -50,6 +50,10 @@ contract TestBatchSettlement {
         uint128 totalSettled;
     }
 
+    // The peer treats these errors as permanent, so they have the standard names.
+    error InvalidSignature();
+    error ClaimExceedsCeiling();
+
     event ChannelCreated(bytes32 indexed channelId, Config config);
     event ChannelClosed(bytes32 indexed channelId, Config config);
     event Deposited(bytes32 indexed channelId, address indexed sender, uint128 amount, uint128 newBalance);
@@ -108,7 +112,7 @@ contract TestBatchSettlement {
 
     function claimWithSignature(Claim[] calldata claims, bytes calldata signature) external {
         address authorizer = claims[0].voucher.channel.receiverAuthorizer;
-        require(isSignedBy(authorizer, getClaimBatchDigest(claims), signature), "invalid claim signature");
+        require(isSignedBy(authorizer, getClaimBatchDigest(claims), signature), InvalidSignature());
         for (uint256 i = 0; i < claims.length; i++) {
             require(claims[i].voucher.channel.receiverAuthorizer == authorizer, "mixed authorizers");
             record(claims[i]);
@@ -132,7 +136,7 @@ contract TestBatchSettlement {
     function refundWithSignature(Config calldata config, uint128 amount, uint256 nonce, bytes calldata signature) external {
         bytes32 id = getChannelId(config);
         require(nonce == refundNonce[id], "wrong refund nonce");
-        require(isSignedBy(config.receiverAuthorizer, getRefundDigest(id, nonce, amount), signature), "invalid refund signature");
+        require(isSignedBy(config.receiverAuthorizer, getRefundDigest(id, nonce, amount), signature), InvalidSignature());
         returnFunds(config, amount);
     }
 
@@ -188,12 +192,12 @@ contract TestBatchSettlement {
         bytes32 id = getChannelId(config);
         Funds storage funds = channels[id];
         if (row.totalClaimed <= funds.totalClaimed) return;
-        require(row.totalClaimed <= row.voucher.maxClaimableAmount, "claim exceeds the voucher");
+        require(row.totalClaimed <= row.voucher.maxClaimableAmount, ClaimExceedsCeiling());
         require(row.totalClaimed <= funds.balance, "claim exceeds the balance");
         bytes32 hash = getVoucherDigest(id, row.voucher.maxClaimableAmount);
         require(
             config.payerAuthorizer == address(0) ? isSignedBy(config.payer, hash, row.signature) : isKeyOf(config.payerAuthorizer, hash, row.signature),
-            "invalid voucher signature"
+            InvalidSignature()
         );
         uint128 added = row.totalClaimed - funds.totalClaimed;
         funds.totalClaimed = row.totalClaimed;
