@@ -21,11 +21,12 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 {
     private readonly Lock _gate = new();
     private EvmBlock? _newest;
+    private DateTimeOffset _newestAt;
 
-    /// <summary>Returns the newest confirmed block. Its number is never lower than that of an earlier result.</summary>
+    /// <summary>Returns the newest confirmed block. Its number is never lower than that of a recent result.</summary>
     public async Task<EvmBlock> GetAsync(CancellationToken cancellationToken)
     {
-        var known = Volatile.Read(ref _newest);
+        var known = GetKnown();
         var head = await GetHeadAsync(node, "node", known, cancellationToken);
         var height = second is null ? head.Number : Math.Min(head.Number, (await GetHeadAsync(second, "second node", known, cancellationToken)).Number);
 
@@ -42,7 +43,7 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 
         lock (_gate)
         {
-            _newest = _newest?.Number > block.Number ? _newest : block;
+            (_newest, _newestAt) = _newest?.Number >= block.Number ? (_newest, _newestAt) : (block, time.GetUtcNow());
         }
 
         return block;
@@ -55,6 +56,15 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
         var result = RpcValue.ReadData(await node.InvokeAsync("eth_call", cancellationToken, arguments));
         var other = second is null ? result : RpcValue.ReadData(await second.InvokeAsync("eth_call", cancellationToken, arguments));
         return result.AsSpan().SequenceEqual(other) ? result : throw Disagreement(block.Number);
+    }
+
+    // The height expires, because one false response would otherwise block all claims until a restart. By then, a lagging node fails the check of its age.
+    private EvmBlock? GetKnown()
+    {
+        lock (_gate)
+        {
+            return _newest = time.GetUtcNow() - _newestAt > ChainLimits.MaxHeadAge ? null : _newest;
+        }
     }
 
     private async Task<EvmBlock> GetHeadAsync(IEvmNode source, string name, EvmBlock? known, CancellationToken cancellationToken)
