@@ -36,6 +36,8 @@ internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Te
 /// </summary>
 internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 {
+    public const string PersistenceIdPrefix = "payee-channel-";
+
     // Must exceed the maximum duration of a paid call, because running calls are tracked only in memory.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(11);
     private static readonly TimeSpan UnknownChannelTimeout = TimeSpan.FromSeconds(10);
@@ -46,7 +48,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     public PayeeChannelActor(ChannelId channelId, PayeeContext payee, IReadOnlyActorRegistry registry)
         : base(
-            "payee-channel-" + channelId,
+            PersistenceIdPrefix + channelId,
             new PayeeChannelState(channelId),
             state => new PayeeChannelSnapshot(state),
             snapshot => ((PayeeChannelSnapshot)snapshot).State,

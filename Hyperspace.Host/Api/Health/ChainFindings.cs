@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Health;
@@ -9,17 +10,17 @@ namespace Hyperspace.Host.Api.Health;
 internal static class ChainFindings
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan EscrowTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>Checks all configured chains.</summary>
     public static async Task<IReadOnlyList<Finding>> CheckAsync(PeerOptions options, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
     {
-        var statuses = await Task.WhenAll(options.Chains.Select(chain => ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken)));
-        var address = Hex.Encode(wallet.Span);
-        return [.. statuses.Select(status => FromStatus(status, address)).OfType<Finding>()];
+        var findings = await Task.WhenAll(options.Chains.Select(chain => CheckAsync(chain, wallet, cancellationToken)));
+        return [.. findings.SelectMany(ofChain => ofChain).OfType<Finding>()];
     }
 
     /// <summary>Returns a diagnostic finding that describes the problem with a blockchain's status, or null if there is no problem.</summary>
-    internal static Finding? FromStatus(ChainStatus status, string address) =>
+    internal static Finding? FromStatus(ChainStatus status, string address, bool hasFacilitator = false) =>
         status switch
         {
             { Problem: { } problem } => Findings.Broken(
@@ -28,10 +29,15 @@ internal static class ChainFindings
                 $"Check that the blockchain node is running and that rpcUrl for '{status.Chain}' in chains.json is correct. "
                     + $"Payments on this chain cannot be settled until the problem is fixed."
             ),
-            { HasGas: false } => Findings.Warning(
+            { HasGas: false, HasTokens: true } when hasFacilitator => Findings.Warning(
                 "chain",
-                $"Wallet {address} has no funds for gas on {status.Chain}, so it cannot open or settle channels on that chain.",
-                $"Send a small amount of the chain's native coin to {address}."
+                $"Wallet {address} has no funds for gas on {status.Chain}. The facilitator pays for deposits and claims, but not for withdrawals.",
+                $"To reclaim deposits from sellers that disappear, send a little ETH to {address}."
+            ),
+            { HasGas: false } when !hasFacilitator => Findings.Warning(
+                "chain",
+                $"Wallet {address} has no funds for gas on {status.Chain} and no working facilitator, so it cannot claim earnings or deposit by itself.",
+                $"Send a small amount of the chain's native coin to {address}, or set facilitatorUrl in chains.json."
             ),
             { HasTokens: false } => Findings.Warning(
                 "chain",
@@ -40,4 +46,33 @@ internal static class ChainFindings
             ),
             _ => null,
         };
+
+    private static async Task<Finding?[]> CheckAsync(ChainOptions chain, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
+    {
+        var hasEscrow = chain.UsesBatchEscrow || (chain.Escrow ?? chain.LegacyEscrow) is not null;
+        var escrow = hasEscrow ? RunAsync("escrow contract", ChainCheck.CheckEscrowAsync) : Task.FromResult<string?>(null);
+        var facilitator = RunAsync("facilitator", ChainCheck.CheckFacilitatorAsync);
+        var status = await ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken);
+        var hasFacilitator = await facilitator is null && chain is { FacilitatorUrl: not null, UsesBatchEscrow: true };
+        return
+        [
+            FromStatus(status, Hex.Encode(wallet.Span), hasFacilitator),
+            await escrow is { } unusable && status.Problem is null ? Findings.Broken("chain", unusable, $"Check '{chain.Name}' in chains.json.") : null,
+            await facilitator is { } problem ? Findings.Warning("chain", problem, $"Check facilitatorUrl for '{chain.Name}' in chains.json.") : null,
+        ];
+
+        async Task<string?> RunAsync(string subject, Func<ChainOptions, CancellationToken, Task<string?>> check)
+        {
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            deadline.CancelAfter(EscrowTimeout);
+            try
+            {
+                return await check(chain, deadline.Token);
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                return $"The {subject} for {chain.Name} could not be checked within {EscrowTimeout.TotalSeconds} s.";
+            }
+        }
+    }
 }

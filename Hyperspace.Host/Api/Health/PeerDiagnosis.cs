@@ -27,7 +27,8 @@ internal sealed class PeerDiagnosis(
     PeerHealth health,
     StorageReport storage,
     StoreManifest stores,
-    FreeSpaceProvider freeSpace
+    FreeSpaceProvider freeSpace,
+    TimeProvider time
 )
 {
     private static readonly TimeSpan SlowStartThreshold = TimeSpan.FromSeconds(10);
@@ -45,6 +46,7 @@ internal sealed class PeerDiagnosis(
         var servers = CheckMcpServersAsync(cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
+        var earnings = CheckEarningsAsync(cancellationToken);
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
@@ -57,7 +59,7 @@ internal sealed class PeerDiagnosis(
                 .. clocks.Count == 0 ? [] : (string[])["clock"],
                 .. ConnectivityFindings.ListPassed(state).Union(options.Bootstrap.Count == 0 ? [] : ["bootstrap"]),
                 .. monitor.Traffic.Budget.State.BytesPerDay is null ? [] : (string[])["traffic"],
-                .. chainSettings.All.Count == 0 ? [] : (string[])["chain"],
+                .. chainSettings.All.Count == 0 ? [] : (string[])["chain", EarningsFindings.Name],
             ],
             [
                 DirectoryFindings.CheckDisk(options.DataDirectory, freeSpace(options.DataDirectory)),
@@ -72,6 +74,7 @@ internal sealed class PeerDiagnosis(
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
                 .. await servers,
                 .. await chains,
+                .. await earnings,
                 .. retention,
             ]
         );
@@ -126,6 +129,37 @@ internal sealed class PeerDiagnosis(
                     + "The peer then recovers automatically."
             )
             : Findings.Broken("parts", problem, "Check the log with 'hyperspace logs'. If the problem lasts more than a minute, restart the peer.");
+    }
+
+    private async Task<IEnumerable<Finding>> CheckEarningsAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), McpCheckTimeout, cancellationToken);
+            var earnings = await Task.WhenAll(
+                totals
+                    .Receiving.Where(channel => channel.OnChain)
+                    .Select(channel =>
+                        actors.AskAsync<ActorKeys.PayeeChannels, ChannelEarnings>(
+                            new EarningsCommands.Get(channel.ChannelId),
+                            McpCheckTimeout,
+                            cancellationToken
+                        )
+                    )
+            );
+            return
+            [
+                .. WalletReport.FindUnconfiguredChains(chainSettings.All, totals).Select(problem => Findings.FromMessage("chain", problem, "")),
+                .. EarningsFindings.Check(earnings, time.GetUtcNow(), isRunning: true),
+            ];
+        }
+        catch (JsonRpcException e)
+        {
+            // Without a chain, the check of the components is enough to report that payments are not responding.
+            return chainSettings.All.Count == 0
+                ? []
+                : [Findings.Warning(EarningsFindings.Name, $"Unclaimed earnings could not be checked. {e.Message}", "Try again.")];
+        }
     }
 
     private async Task<Finding?> CheckNotesAsync(CancellationToken cancellationToken)

@@ -84,6 +84,11 @@ internal sealed class StoppedPeerDiagnosis(
                 _checked.Add("chain");
                 var wallet = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).Wallet.Address;
                 findings.AddRange(await ChainFindings.CheckAsync(options, wallet, cancellationToken));
+                if (options.Database is null)
+                {
+                    _checked.Add(EarningsFindings.Name);
+                    findings.AddRange(EarningsFindings.CheckStopped(dataDirectory, TimeProvider.System.GetUtcNow()));
+                }
             }
         }
         catch (CommandException e)
