@@ -27,6 +27,8 @@ internal static class RevertReason
                 "NotPayer()",
                 "Reentered()",
                 "TransferFailed()",
+                "WithdrawAmountExceedsAvailable()",
+                "WithdrawDelayNotElapsed()",
                 "WithdrawDelayOutOfRange()",
                 "ZeroDeposit()",
             ]

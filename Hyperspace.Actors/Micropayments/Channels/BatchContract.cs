@@ -144,10 +144,4 @@ internal sealed record BatchState(IReadOnlyList<EscrowChannel> Channels, UInt128
 
     /// <summary>The first channel.</summary>
     public EscrowChannel First => Channels[0];
-
-    /// <summary>Returns whether another state has the same amounts, regardless of its block.</summary>
-    public bool HasSameAmounts(BatchState other) =>
-        (PaidOut, IsDepositUsed) == (other.PaidOut, other.IsDepositUsed) && Channels.Select(GetAmounts).SequenceEqual(other.Channels.Select(GetAmounts));
-
-    private static (UInt128, UInt128, ulong, ulong) GetAmounts(EscrowChannel c) => (c.Deposit, c.Settled, c.CloseRequestedAt, c.RefundNonce);
 }

@@ -32,7 +32,7 @@ internal sealed partial class BatchEscrow
                 }
 
                 // Steps are signed only from confirmed state, which a reorg cannot make unsafe. Unconfirmed changes may already be this step's effect.
-                if (Chain.Confirmations > 0 && await HasChangedAsync(operation, state).ConfigureAwait(false))
+                if (Chain.Confirmations > 0 && await HasProgressedAsync(operation, state).ConfigureAwait(false))
                 {
                     await Task.Delay(_services.Timeouts.PollInterval, _services.Time).ConfigureAwait(false);
                 }
@@ -51,12 +51,12 @@ internal sealed partial class BatchEscrow
     private Task<BatchState> ReadStateAsync(BatchOperation operation, EvmBlock? block) =>
         ReadStateAsync([.. operation.Channels.Select(channel => channel.Terms)], (operation as BatchOperation.Deposit)?.Nonce, block, CancellationToken.None);
 
-    /// <summary>Returns whether the latest block has changed a state. Checks repeatedly for the specified time.</summary>
-    private async Task<bool> HasChangedAsync(BatchOperation operation, BatchState state, TimeSpan wait = default)
+    /// <summary>Returns whether the latest block shows progress since a state. Checks repeatedly for the specified time.</summary>
+    private async Task<bool> HasProgressedAsync(BatchOperation operation, BatchState state, TimeSpan wait = default)
     {
         var started = _services.Time.GetTimestamp();
         var delay = _services.Timeouts.PollInterval / 16;
-        while (state.HasSameAmounts(await ReadStateAsync(operation, null).ConfigureAwait(false)))
+        while (!operation.HasProgressed(state, await ReadStateAsync(operation, null).ConfigureAwait(false)))
         {
             if (_services.Time.GetElapsedTime(started) >= wait)
             {

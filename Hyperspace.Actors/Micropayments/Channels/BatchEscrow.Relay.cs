@@ -21,7 +21,9 @@ internal sealed partial class BatchEscrow
                 && deposit.Salt.Length == Keccak256.Size
                 && calls.Terms.Payee.Span.SequenceEqual(wallet.Span)
                 && calls.Terms.Receiver.Span.SequenceEqual((Chain.PayoutAddress ?? wallet).Span)
-            : channels.TrueForAll(terms => terms.Payer.Span.SequenceEqual(wallet.Span) && terms.Receiver == calls.Terms.Receiver);
+            : channels.TrueForAll(terms =>
+                terms.Payer.Span.SequenceEqual(wallet.Span) && terms.Receiver == calls.Terms.Receiver && terms.Payee == calls.Terms.Payee
+            );
         if (!isOwn)
         {
             return "This peer relays only deposits that pay it, and claims and refunds of its own deposits.";
@@ -34,10 +36,19 @@ internal sealed partial class BatchEscrow
         }
 
         var data = BatchContract.Encode(calls);
-        var (intentId, isPending) = await FindIntentAsync(data, state).ConfigureAwait(false);
+        var (intentId, isPending) = await FindIntentAsync(calls, data, state).ConfigureAwait(false);
         if (isPending)
         {
             return null;
+        }
+
+        // A contract wallet runs its own code to validate a signature, and could use far more gas than the estimate that the budget is charged.
+        if (
+            budget is not null
+            && await HasCodeAsync(calls.Deposit is null ? calls.Terms.Payee.Memory : calls.Terms.Payer.Memory, CancellationToken.None).ConfigureAwait(false)
+        )
+        {
+            return "This peer does not relay for a stranger's contract wallet.";
         }
 
         var (gas, revert) = await SimulateAsync(data).ConfigureAwait(false);

@@ -35,7 +35,7 @@ internal sealed partial class BatchEscrow
 
         if (revert is not null)
         {
-            return await HasChangedAsync(operation, state).ConfigureAwait(false)
+            return await HasProgressedAsync(operation, state).ConfigureAwait(false)
                 ? null
                 : await ExplainRevertAsync(operation, calls, revert).ConfigureAwait(false);
         }
@@ -48,7 +48,7 @@ internal sealed partial class BatchEscrow
 
         if (!isPeerOnly)
         {
-            routes.Add(() => SendFromWalletAsync(data!, gas, state));
+            routes.Add(() => SendFromWalletAsync(operation, calls, data!, gas, state));
         }
 
         if (calls is not null && operation.Channels.Select(channel => channel.CounterpartyPeerId).Distinct().ToList() is [{ } peer])
@@ -60,7 +60,7 @@ internal sealed partial class BatchEscrow
         foreach (var route in routes)
         {
             var attempt = await route().ConfigureAwait(false);
-            if (await HasChangedAsync(operation, state, attempt.MayBeSent ? _services.Timeouts.Inclusion : default).ConfigureAwait(false))
+            if (await HasProgressedAsync(operation, state, attempt.MayBeSent ? _services.Timeouts.Inclusion : default).ConfigureAwait(false))
             {
                 return null;
             }
@@ -88,14 +88,27 @@ internal sealed partial class BatchEscrow
         return new Attempt(reply.Error ?? "The facilitator reported success, but the chain does not show the transaction.", reply.MayHaveSubmitted);
     }
 
-    private async Task<Attempt> SendFromWalletAsync(byte[] data, ulong gas, BatchState state)
+    private async Task<Attempt> SendFromWalletAsync(BatchOperation operation, BatchCalls? calls, byte[] data, ulong gas, BatchState state)
     {
-        var (intentId, isPending) = await FindIntentAsync(data, state).ConfigureAwait(false);
+        var (intentId, isPending) = await FindIntentAsync(calls, data, state).ConfigureAwait(false);
         if (
             !isPending && await CheckGasAsync(gas, await _node.GetGasPriceAsync(CancellationToken.None).ConfigureAwait(false)).ConfigureAwait(false) is { } lack
         )
         {
             return new Attempt(lack, MayBeSent: false);
+        }
+
+        // A refund costs a stranger nothing, so strangers could otherwise empty the wallet by depositing and closing repeatedly.
+        if (
+            !isPending
+            && operation is BatchOperation.Payout payout
+            && payout.GetEarnedMicro(state) < ChannelLimits.MinRelayedMicro
+            && _services.Quotas is { } quotas
+            && payout.Channels.All(channel => channel.CounterpartyPeerId is not { } peer || quotas.IsStranger(peer))
+            && await quotas.RelayGas.TakeAsync(gas).ConfigureAwait(false) is { } exhausted
+        )
+        {
+            return new Attempt(exhausted.Message, MayBeSent: false);
         }
 
         var result = await _services.Submitter.RunAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false);
@@ -118,10 +131,11 @@ internal sealed partial class BatchEscrow
     }
 
     /// <summary>Returns the ID of the pending intent for a transaction, or an unused ID. A final intent did not complete the step, so it is skipped.</summary>
-    private async Task<(string IntentId, bool IsPending)> FindIntentAsync(byte[] data, BatchState state)
+    private async Task<(string IntentId, bool IsPending)> FindIntentAsync(BatchCalls? calls, byte[] data, BatchState state)
     {
         // The call data of a payout is always the same, so the ID also depends on the total that was paid out before.
-        var key = Hex.Encode(Keccak256.Hash([.. data, .. AbiValue.Number(state.PaidOut).Encoded]));
+        var paidOut = calls is { Deposit: null, Claims.Count: 0, Refund: null } ? state.PaidOut : 0;
+        var key = Hex.Encode(Keccak256.Hash([.. data, .. AbiValue.Number(paidOut).Encoded]));
         for (var attempt = 1; ; attempt++)
         {
             var id = $"batch-{Chain.ChainId}-{key}-{attempt}";

@@ -55,27 +55,30 @@ internal sealed partial class BatchEscrow : IEscrow
 
     public async Task<EscrowResult> ClaimAsync(IReadOnlyList<EscrowClaim> claims)
     {
-        var results = new List<EscrowResult>();
+        var byChannel = new Dictionary<ChannelId, EscrowResult>();
         var highest = claims.GroupBy(claim => claim.Channel.Id, (_, same) => same.MaxBy(claim => claim.TotalMicro)!);
         foreach (var batch in highest.GroupBy(claim => claim.Channel.Terms.Receiver).SelectMany(same => same.Chunk(ChannelLimits.MaxClaimsPerTransaction)))
         {
             var (result, hasNoRoute) = await ExecuteAsync(new BatchOperation.Payout(batch)).ConfigureAwait(false);
-            var byPayer = batch.GroupBy(claim => claim.Channel.CounterpartyPeerId).ToList();
-            if (!hasNoRoute || byPayer.Count == 1)
+            Array.ForEach(batch, claim => byChannel[claim.Channel.Id] = result);
+            var byPayer = batch.GroupBy(claim => claim.Channel.CounterpartyPeerId, (_, own) => own.ToArray()).ToList();
+            if (hasNoRoute && byPayer.Count > 1)
             {
-                results.Add(result);
-                continue;
+                // A payer relays only the claims on its own channels.
+                var relayed = await Task.WhenAll(byPayer.Select(own => ExecuteAsync(new BatchOperation.Payout(own), isPeerOnly: true))).ConfigureAwait(false);
+                foreach (var (own, outcome) in byPayer.Zip(relayed).Where(pair => !pair.Second.HasNoRoute))
+                {
+                    Array.ForEach(own, claim => byChannel[claim.Channel.Id] = outcome.Result);
+                }
             }
-
-            // A payer relays only the claims on its own channels.
-            var relayed = await Task.WhenAll(byPayer.Select(own => ExecuteAsync(new BatchOperation.Payout([.. own]), isPeerOnly: true))).ConfigureAwait(false);
-            results.AddRange(relayed.Select(own => own.HasNoRoute ? result : own.Result));
         }
 
         // A pending result comes first, so that the caller repeats the claims that can still succeed.
-        return results.Find(result => result is { Refusal: not null, IsFailed: false })
+        var results = byChannel.Values.ToList();
+        var overall = results.Find(result => result is { Refusal: not null, IsFailed: false })
             ?? results.Find(result => result.IsFailed)
             ?? results.LastOrDefault(new EscrowResult(null));
+        return overall with { ByChannel = byChannel };
     }
 
     public Task<EscrowResult> CloseAsync(EscrowClaim claim, int attempt) => RunAsync(new BatchOperation.Payout([claim], Refunds: true));
@@ -84,8 +87,24 @@ internal sealed partial class BatchEscrow : IEscrow
 
     public Task<EscrowResult> FinishWithdrawalAsync(EscrowTarget channel, int attempt) => RunAsync(new BatchOperation.FinishWithdrawal(channel));
 
-    private async Task<EscrowResult> DepositAsync(BatchOperation.Deposit deposit) =>
-        await _verification.RefuseDepositAsync().ConfigureAwait(false) ?? await RunAsync(deposit).ConfigureAwait(false);
+    private async Task<EscrowResult> DepositAsync(BatchOperation.Deposit deposit)
+    {
+        var refused = await _verification.RefuseDepositAsync().ConfigureAwait(false);
+        try
+        {
+            // The settings may have changed since an earlier attempt. If an executed deposit were reported as failed, the payer would never reclaim it.
+            var isUsed = TokenCalls.AuthorizationState(deposit.Terms.Payer.Span, deposit.Nonce);
+            return
+                refused is null
+                || (refused.IsFailed && await _node.TryCallAsync(Chain.Token.Address, isUsed, CancellationToken.None).ConfigureAwait(false) is [.., 1])
+                ? await RunAsync(deposit).ConfigureAwait(false)
+                : refused;
+        }
+        catch (IOException e)
+        {
+            return Stalled(deposit, e.Message);
+        }
+    }
 
     private async Task<EscrowResult> RunAsync(BatchOperation operation) => (await ExecuteAsync(operation).ConfigureAwait(false)).Result;
 
@@ -97,7 +116,7 @@ internal sealed partial class BatchEscrow : IEscrow
         }
 
         var collector = Hex.Checksummed(BatchContract.Collector.Span);
-        if (RpcValue.ReadData(await _node.InvokeAsync("eth_getCode", cancellationToken, collector, "latest").ConfigureAwait(false)).Length == 0)
+        if (!await HasCodeAsync(BatchContract.Collector, cancellationToken).ConfigureAwait(false))
         {
             return $"Chain {Chain.ChainId} has no deposit collector at {collector}. Set batchEscrow to false in chains.json.";
         }
@@ -109,6 +128,9 @@ internal sealed partial class BatchEscrow : IEscrow
             : $"The token at {Hex.Checksummed(token.Address.Span)} on chain {Chain.ChainId} does not have the EIP-712 domain '{token.Name}', version "
                 + $"{token.Version}. Correct the token in chains.json.";
     }
+
+    private async Task<bool> HasCodeAsync(ReadOnlyMemory<byte> address, CancellationToken cancellationToken) =>
+        RpcValue.ReadData(await _node.InvokeAsync("eth_getCode", cancellationToken, Hex.Encode(address.Span), "latest").ConfigureAwait(false)).Length > 0;
 
     /// <summary>Reads channels and a deposit's authorization at a confirmed block, or at the latest block if the block is null.</summary>
     private async Task<BatchState> ReadStateAsync(IReadOnlyList<ChannelTerms> channels, byte[]? depositNonce, EvmBlock? block, CancellationToken stop)

@@ -28,6 +28,12 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
     /// <summary>Returns the next step in a state.</summary>
     public abstract BatchStep Decide(BatchState state);
 
+    /// <summary>
+    /// Returns whether a later state shows the effect of the step for an earlier state, or makes that step obsolete. Changes that another party can cause at
+    /// will, such as deposits, do not count. A payer could otherwise postpone a claim until its withdrawal matures.
+    /// </summary>
+    public virtual bool HasProgressed(BatchState before, BatchState after) => before.First.CloseRequestedAt != after.First.CloseRequestedAt;
+
     /// <summary>Executes a signed deposit.</summary>
     /// <param name="Channel">The channel.</param>
     /// <param name="Authorization">The signed deposit.</param>
@@ -38,6 +44,8 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
     {
         /// <summary>The authorization's EIP-3009 nonce.</summary>
         public byte[] Nonce => BatchContract.GetDepositNonce(ChannelIds.Compute(Terms), Authorization.Salt.Span);
+
+        public override bool HasProgressed(BatchState before, BatchState after) => before.IsDepositUsed != after.IsDepositUsed;
 
         public override BatchStep Decide(BatchState state) =>
             state switch
@@ -89,6 +97,19 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
             calls.Settle = calls.Claims.Count > 0 || first.AwaitingPayout > 0;
             return calls.Settle || calls.Refund is not null ? new(Calls: calls) : Finish(state);
         }
+
+        public override bool HasProgressed(BatchState before, BatchState after) =>
+            before.Channels.Zip(after.Channels, (a, b) => a.Settled != b.Settled || a.RefundNonce != b.RefundNonce || b.Deposit < a.Deposit).Contains(true)
+            || (before.PaidOut != after.PaidOut && Decide(before).Calls is { Claims.Count: 0, Refund: null });
+
+        /// <summary>Returns the earnings that pay for the gas of the next step. A channel's earlier claims pay for its first refund.</summary>
+        public UInt128 GetEarnedMicro(BatchState state) =>
+            Claims
+                .Zip(state.Channels, (claim, channel) => UInt128.Clamp(claim.TotalMicro, channel.Settled, channel.Deposit) - channel.Settled)
+                .Aggregate(
+                    Refunds && state.First.RefundNonce == 0 ? UInt128.Max(state.First.Settled, state.First.AwaitingPayout) : state.First.AwaitingPayout,
+                    (sum, micro) => sum + micro
+                );
 
         private BatchStep Finish(BatchState state) =>
             Claims.Zip(state.Channels).FirstOrDefault(pair => pair.Second.Settled < pair.First.TotalMicro) is ({ } claim, var channel)

@@ -92,7 +92,7 @@ internal static class ChannelLimits
     /// <summary>The minimum amount that a transaction must move for this peer to pay its gas on behalf of another peer, in micro-units.</summary>
     public const ulong MinRelayedMicro = 10_000;
 
-    /// <summary>The gas that this peer spends per day on transactions that it relays for all strangers together. It covers about 30 transactions.</summary>
+    /// <summary>The gas that this peer spends per day for all strangers together, on relayed and unprofitable transactions. It covers about 30.</summary>
     public const ulong RelayGasPerDay = 5_000_000;
 
     /// <summary>The maximum fee per gas at which this peer accepts a transaction to relay, in wei.</summary>
@@ -121,6 +121,9 @@ internal static class ChannelLimits
 
     /// <summary>The delay before a close request is retried when the closing transaction is not yet final on chain.</summary>
     public static readonly TimeSpan CloseRetryDelay = TimeSpan.FromSeconds(15);
+
+    /// <summary>The maximum delay between a payee's attempts to send a closing transaction.</summary>
+    public static readonly TimeSpan MaxCloseRetryDelay = TimeSpan.FromMinutes(5);
 
     /// <summary>The delay before a failed transfer to the payout address is retried.</summary>
     public static readonly TimeSpan PayoutRetryDelay = TimeSpan.FromHours(1);

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Quotas;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -9,7 +10,11 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="Call">Makes RPC calls to other peers.</param>
 /// <param name="Time">The time provider.</param>
 /// <param name="Timeouts">The timeouts.</param>
-internal sealed record EscrowServices(IWallet Wallet, ChainSubmitter Submitter, UnaryCall Call, TimeProvider Time, EscrowTimeouts Timeouts);
+internal sealed record EscrowServices(IWallet Wallet, ChainSubmitter Submitter, UnaryCall Call, TimeProvider Time, EscrowTimeouts Timeouts)
+{
+    /// <summary>The quotas that limit the gas spent for strangers, or null outside a peer.</summary>
+    public DailyQuotas? Quotas { get; init; }
+}
 
 /// <summary>The timeouts of escrow operations. Register an instance as a service to replace the defaults.</summary>
 internal sealed record EscrowTimeouts

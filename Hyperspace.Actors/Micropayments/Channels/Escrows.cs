@@ -4,6 +4,7 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
@@ -46,6 +47,9 @@ internal sealed class Escrows(IChains? chains, IEvmNodes? nodes, EscrowServices 
                 provider.GetRequiredService<TimeProvider>(),
                 provider.GetService<EscrowTimeouts>() ?? new EscrowTimeouts()
             )
+            {
+                Quotas = provider.GetService<DailyQuotas>(),
+            }
         );
 
     public IEscrow? Find(ChannelTerms terms) =>

@@ -105,6 +105,9 @@ internal sealed record EscrowClaim(EscrowTarget Channel, Voucher Voucher, ulong 
 /// <param name="TransactionHash">The hash (<c>0x…</c>) of the transaction that performed the operation, if known.</param>
 internal sealed record EscrowResult(Refusal? Refusal, string? TransactionHash = null)
 {
+    /// <summary>The result for each channel of a claim, or null if this result applies to all channels.</summary>
+    public IReadOnlyDictionary<ChannelId, EscrowResult>? ByChannel { get; init; }
+
     /// <summary>Whether the operation failed permanently and had no effect.</summary>
     public bool IsFailed => Refusal?.Code == ErrorCodes.ChannelRefused;
 

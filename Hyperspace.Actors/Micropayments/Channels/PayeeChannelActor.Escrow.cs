@@ -11,6 +11,7 @@ internal sealed partial class PayeeChannelActor
 {
     private readonly List<IActorRef> _closeWaiters = [];
     private bool _isClosing;
+    private int _closeRetries;
     private long _startedReads;
     private EscrowReading? _newestReading;
 
@@ -50,14 +51,16 @@ internal sealed partial class PayeeChannelActor
     {
         var reading = new EscrowReading(++_startedReads, Now, null, null);
         return terms is not null && _payee.Escrows.Find(terms) is { } escrow
-            ? ReadAsync(escrow, new EscrowTarget(State.ChannelId, terms), reading)
+            ? ReadAsync(escrow, new EscrowTarget(State.ChannelId, terms), reading, isNew: !State.OnChain)
             : Task.FromResult(reading with { Refusal = State.OnChain ? Escrows.NotConfigured(terms!).Refusal : null });
     }
 
-    private static async Task<EscrowReading> ReadAsync(IEscrow escrow, EscrowTarget channel, EscrowReading reading)
+    private static async Task<EscrowReading> ReadAsync(IEscrow escrow, EscrowTarget channel, EscrowReading reading, bool isNew)
     {
         using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
-        if (escrow.Domain == ChannelDomain.Batch && await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false) is { } unverified)
+
+        // A check that fails later, for example after the token changes its domain, must not hide a withdrawal.
+        if (isNew && escrow.Domain == ChannelDomain.Batch && await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false) is { } unverified)
         {
             return reading with { Refusal = unverified };
         }
@@ -87,6 +90,9 @@ internal sealed partial class PayeeChannelActor
         {
             EarningsCommands.EndClaim claim => State.ObserveClaimed(escrow, claim.TransactionHash, at),
             EscrowResult close => State.ObserveClosed(escrow, close.TransactionHash, at),
+
+            // The close in flight ends the channel, because only its result has the transaction hash.
+            _ when _isClosing && escrow is { Finalized: true } => new PayeeDecision(null, State.ToView()),
             _ => State.Observe(escrow, at),
         };
         if (read.Command is PayeeChannelCommands.Refresh or EarningsCommands.EndClaim)
@@ -217,7 +223,13 @@ internal sealed partial class PayeeChannelActor
         _isClosing = false;
         if (State is { Phase: ChannelPhase.Closing, CloseError: null })
         {
-            Timers.StartSingleTimer(nameof(RetryClose), new RetryClose(), ChannelLimits.CloseRetryDelay);
+            // Gas can take days to arrive. The watcher claims earnings at risk regardless of this backoff.
+            var factor = Math.Clamp(++_closeRetries / 2, 1, ChannelLimits.MaxCloseRetryDelay / ChannelLimits.CloseRetryDelay);
+            Timers.StartSingleTimer(nameof(RetryClose), new RetryClose(), ChannelLimits.CloseRetryDelay * factor);
+        }
+        else
+        {
+            _closeRetries = 0;
         }
 
         var (waiters, view) = (_closeWaiters.ToList(), State.ToView());

@@ -90,7 +90,10 @@ internal sealed partial record PayeeChannelState
         var seen = ToObservation(escrow, now) with { TransactionHash = transactionHash };
         if (!IsBatch)
         {
-            return escrow is { Finalized: true } ? End(seen) : Observe(escrow, now);
+            // A final transaction is never sent again, so a close that a reorganization has removed needs a new attempt.
+            return escrow is { Finalized: true }
+                ? End(seen)
+                : Persist(new PayeeChannelEvents.ClosingFailed("The escrow does not show the closing transaction."));
         }
 
         var held = Subtract(seen.DepositMicro, seen.SettledMicro);

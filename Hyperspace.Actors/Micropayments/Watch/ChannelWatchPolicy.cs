@@ -9,9 +9,6 @@ internal sealed record ChannelWatchPolicy
     /// <summary>The maximum number of escrow reads per <see cref="Interval"/>, which keeps the peer within the rate limit of a public RPC endpoint.</summary>
     public const int MaxReadsPerInterval = 32;
 
-    /// <summary>The maximum number of claims per transaction, which keeps the transaction far below the block gas limit.</summary>
-    public const int MaxClaimsPerBatch = 50;
-
     /// <summary>The interval at which the watcher runs, and the minimum interval between reads of one channel.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -124,7 +124,7 @@ internal sealed class ChannelWatcher(
         foreach (var channels in byEscrow)
         {
             // Our own escrow needs a transaction per channel anyway, and each transaction has its own hash and result.
-            var size = channels.First().Terms.Domain == (uint)ChannelDomain.Batch ? ChannelWatchPolicy.MaxClaimsPerBatch : 1;
+            var size = channels.First().Terms.Domain == (uint)ChannelDomain.Batch ? ChannelLimits.MaxClaimsPerTransaction : 1;
             foreach (var batch in policy.SelectClaims([.. channels], Now).Select(channel => channel.ChannelId).Chunk(size))
             {
                 var claim = ClaimAsync(batch);
@@ -179,8 +179,10 @@ internal sealed class ChannelWatcher(
         }
 
         await ForEachAsync(claims.Select(claim => claim.Channel.Id), MaxConcurrentReads, id =>
-            AskAsync<PayeeChannelView>(new EarningsCommands.EndClaim(id, result.Refusal, result.TransactionHash))
-        );
+        {
+            var own = result.ByChannel?[id] ?? result;
+            return AskAsync<PayeeChannelView>(new EarningsCommands.EndClaim(id, own.Refusal, own.TransactionHash));
+        });
     }
 
     private async Task<Reply<T>> AskAsync<T>(IPayeeChannelMessage message)
