@@ -19,7 +19,7 @@ internal static class EarningsFindings
         {
             return Check(PaymentHistory.ReadEarnings(dataDirectory, now), now, isRunning: false);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or ArgumentException)
         {
             return [Findings.Warning(Name, $"Unclaimed earnings could not be checked. {e.GetBaseException().Message}", "Start the peer, and check again.")];
         }

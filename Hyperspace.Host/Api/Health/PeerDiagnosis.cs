@@ -41,12 +41,11 @@ internal sealed class PeerDiagnosis(
     public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
     {
         var parts = health.CheckAsync();
-        var deposits = CheckDepositsAsync(cancellationToken);
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
-        var earnings = CheckEarningsAsync(cancellationToken);
+        var channels = CheckChannelsAsync(cancellationToken);
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
@@ -66,7 +65,6 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckWritable(options.DataDirectory),
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
                 await notes,
-                .. await deposits,
                 .. failing.Select(component => ToFinding(component, isJournalDown)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
@@ -74,7 +72,7 @@ internal sealed class PeerDiagnosis(
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
                 .. await servers,
                 .. await chains,
-                .. await earnings,
+                .. await channels,
                 .. retention,
             ]
         );
@@ -131,7 +129,7 @@ internal sealed class PeerDiagnosis(
             : Findings.Broken("parts", problem, "Check the log with 'hyperspace logs'. If the problem lasts more than a minute, restart the peer.");
     }
 
-    private async Task<IEnumerable<Finding>> CheckEarningsAsync(CancellationToken cancellationToken)
+    private async Task<IEnumerable<Finding>> CheckChannelsAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -150,6 +148,7 @@ internal sealed class PeerDiagnosis(
             return
             [
                 .. WalletReport.FindUnconfiguredChains(chainSettings.All, totals).Select(problem => Findings.FromMessage("chain", problem, "")),
+                .. WalletReport.FindDepositProblems(totals).Select(problem => Findings.FromMessage("chain", problem, "Check 'hyperspace logs'.")),
                 .. EarningsFindings.Check(earnings, time.GetUtcNow(), isRunning: true),
             ];
         }
@@ -158,7 +157,7 @@ internal sealed class PeerDiagnosis(
             // Without a chain, the check of the components is enough to report that payments are not responding.
             return chainSettings.All.Count == 0
                 ? []
-                : [Findings.Warning(EarningsFindings.Name, $"Unclaimed earnings could not be checked. {e.Message}", "Try again.")];
+                : [Findings.Warning(EarningsFindings.Name, $"Deposits and earnings could not be checked. {e.Message}", "Try again.")];
         }
     }
 
@@ -186,24 +185,6 @@ internal sealed class PeerDiagnosis(
         catch (JsonRpcException e)
         {
             return [Findings.FromMessage("mcp", $"The peer's tool registry is not responding. {e.Message}", "Restart the peer.")];
-        }
-    }
-
-    private async Task<IEnumerable<Finding>> CheckDepositsAsync(CancellationToken cancellationToken)
-    {
-        if (chainSettings.All.Count == 0)
-        {
-            return [];
-        }
-
-        try
-        {
-            var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
-            return WalletReport.FindDepositProblems(totals).Select(problem => Findings.FromMessage("chain", problem, "Check 'hyperspace logs'."));
-        }
-        catch (JsonRpcException e)
-        {
-            return [Findings.Warning("chain", $"Deposits could not be checked. {e.Message}", "Try again.")];
         }
     }
 }
