@@ -5,6 +5,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Micropayments.Quotas;
@@ -36,6 +37,11 @@ public class AutomaticDepositTests(BaseChainFixture fixture) : IClassFixture<Bas
         Assert.Equal(FundsMicro - 24_000, await chain.TokensOfAsync(GetWallet(peers.Buyer)));
         Assert.Equal(24_000, await chain.TokensOfAsync(GetWallet(peers.Seller.Peer)));
         await AuditAsync(peers);
+
+        // The deposit, two top-ups and the refund each have their own transaction.
+        var wallet = Account.Wallet(chain.Options.ChainId, chain.Options.Token.Address.Span);
+        var statement = await AskAsync<ActorKeys.Ledger, LedgerStatement>(peers, new LedgerCommands.GetStatement(wallet.Name, null, 0, 10));
+        Assert.Equal(4, statement.Lines.Select(line => line.Transaction?.Hash).OfType<string>().Distinct().Count());
     }
 
     [ThoroughFact]
