@@ -9,7 +9,6 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
-using Hyperspace.Host.Api.Methods;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Switch;
 
@@ -147,8 +146,8 @@ internal sealed class PeerDiagnosis(
             );
             return
             [
-                .. WalletReport.FindUnconfiguredChains(chainSettings.All, totals).Select(problem => Findings.FromMessage("chain", problem, "")),
-                .. WalletReport.FindDepositProblems(totals).Select(problem => Findings.FromMessage("chain", problem, "Check 'hyperspace logs'.")),
+                .. ChannelProblems.FindUnconfiguredChains(chainSettings.All, totals).Select(problem => Findings.FromMessage("chain", problem, "")),
+                .. ChannelProblems.FindDepositProblems(totals).Select(problem => Findings.FromMessage("chain", problem, "Check 'hyperspace logs'.")),
                 .. EarningsFindings.Check(earnings, time.GetUtcNow(), isRunning: true),
             ];
         }

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Dto = Hyperspace.Client.Api;
 
@@ -29,7 +30,7 @@ internal static class WalletReport
             [.. options.Chains.Zip(statuses, (chain, status) => ToApi(chain, status, channels))],
             ToTokens(options.DailyLimitMicro),
             options.Database?.Cluster is null ? options.ChainsFile ?? Path.Combine(options.DataDirectory, ChainsFile.Name) : null,
-            channels is null ? [] : [.. FindUnconfiguredChains(options.Chains, channels), .. FindDepositProblems(channels)]
+            channels is null ? [] : [.. ChannelProblems.FindUnconfiguredChains(options.Chains, channels), .. ChannelProblems.FindDepositProblems(channels)]
         );
     }
 
@@ -39,22 +40,6 @@ internal static class WalletReport
 
     /// <summary>Converts micro-units to whole tokens.</summary>
     public static decimal ToTokens(BigInteger micro) => Divide(micro, MicroPerToken);
-
-    /// <summary>Returns a problem for each chain that has open funded channels but is missing from the configuration.</summary>
-    public static IEnumerable<string> FindUnconfiguredChains(IReadOnlyList<ChainOptions> chains, ChannelTotals channels) =>
-        channels
-            .Paying.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed })
-            .Select(channel => channel.ChainId)
-            .Concat(channels.Receiving.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed }).Select(channel => channel.ChainId))
-            .Except(chains.Select(chain => chain.ChainId))
-            .Select(id =>
-                $"Channels hold funds on chain {id}, which is not configured, so the peer can neither claim nor reclaim them. "
-                + $"Add the chain to {ChainsFile.Name} and restart the peer."
-            );
-
-    /// <summary>Returns the problems that delay this peer's deposits or their return.</summary>
-    public static IEnumerable<string> FindDepositProblems(ChannelTotals channels) =>
-        channels.Paying.Select(channel => channel.Problem).OfType<string>().Distinct();
 
     /// <summary>Sums the deposits and earnings of the funded channels on a chain.</summary>
     internal static Dto.ChannelFunds Sum(ulong chainId, ChannelTotals channels)
