@@ -7,6 +7,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using static System.FormattableString;

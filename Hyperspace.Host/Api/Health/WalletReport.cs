@@ -7,7 +7,7 @@ using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Dto = Hyperspace.Client.Api;
 
-namespace Hyperspace.Host.Api.Methods;
+namespace Hyperspace.Host.Api.Health;
 
 /// <summary>Builds the summary of a wallet from its balances on each chain and from its channels.</summary>
 internal static class WalletReport
