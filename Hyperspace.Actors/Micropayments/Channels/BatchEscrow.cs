@@ -49,7 +49,7 @@ internal sealed partial class BatchEscrow : IEscrow
     /// <param name="channel">The channel.</param>
     /// <param name="deposit">The client's EIP-3009 authorization, with a 32-byte salt.</param>
     /// <param name="voucher">The client's voucher, which a facilitator requires. It must exceed the claimed total.</param>
-    /// <param name="newDepositMicro">The channel's deposit after the operation. The operation fails if the authorization is used and the deposit is lower.</param>
+    /// <param name="newDepositMicro">The expected total deposit. The operation fails if the authorization is used and the total is lower.</param>
     public Task<EscrowResult> SubmitDepositAsync(EscrowTarget channel, BatchDeposit deposit, Voucher voucher, ulong newDepositMicro) =>
         DepositAsync(new BatchOperation.Deposit(channel, deposit, voucher, newDepositMicro));
 

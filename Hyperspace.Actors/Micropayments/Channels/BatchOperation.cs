@@ -52,7 +52,7 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
             {
                 { IsDepositUsed: true } when state.First.Deposit >= MinDepositMicro => BatchStep.Done,
                 { IsDepositUsed: true } => Fail(
-                    $"The deposit's authorization was used or canceled, but the channel holds {Format(state.First.Deposit)} instead of {Format(MinDepositMicro)}."
+                    $"The authorization was used or canceled, but the channel holds {Format(state.First.Deposit)} instead of {Format(MinDepositMicro)}."
                 ),
                 _ when state.First.BlockTime >= Authorization.ValidBefore => Fail(
                     $"The deposit of {Format(Authorization.AmountMicro)} expired before it reached the chain. No tokens moved."
@@ -137,7 +137,7 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
             {
                 var channel when channel.Deposit == channel.Settled => BatchStep.Done,
                 { CloseRequestedAt: 0 } channel => Fail(
-                    $"No withdrawal is pending for the {Format(channel.Deposit - channel.Settled)} that channel {Channel.Id} still holds. Start a withdrawal first."
+                    $"No withdrawal is pending for the {Format(channel.Deposit - channel.Settled)} in channel {Channel.Id}. Start a withdrawal first."
                 ),
                 var channel when channel.BlockTime < channel.WithdrawableAt => new(
                     EscrowResult.Pending(

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Contracts;
@@ -16,43 +17,38 @@ internal sealed class ChainSubmitter(IReadOnlyActorRegistry registry)
 
     /// <summary>Returns the status of an intent, or null if the intent is unknown or the chain actor did not respond.</summary>
     public async Task<ChainIntentStatus?> GetStatusAsync(string intentId) =>
-        (await AskAsync(new ChainCommands.Get(intentId)).ConfigureAwait(false) as ChainIntentView)?.Status;
+        (await AskAsync(new ChainCommands.Get(intentId)).ConfigureAwait(false)).Value?.Status;
 
     /// <summary>Queues a transaction at most once per intent ID, and returns whether it is queued.</summary>
     public async Task<bool> QueueAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data) =>
-        await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false) is ChainIntentView;
+        await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false) is { IsRefused: false };
 
     /// <summary>Sends a transaction at most once per intent ID, and waits up to a minute until it is final. Does not wait for missing gas.</summary>
     public async Task<EscrowResult> RunAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data)
     {
         var reply = await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false);
-        for (
-            var i = 0;
-            i < Waits && reply is ChainIntentView { Status: ChainIntentStatus.Pending } pending && (i == 0 || !GasFunds.IsShortage(pending.Error));
-            i++
-        )
+        for (var i = 0; i < Waits && reply.Value is { Status: ChainIntentStatus.Pending } pending && (i == 0 || !GasFunds.IsShortage(pending.Error)); i++)
         {
             reply = await AskAsync(new ChainCommands.Await(intentId, WaitTimeout)).ConfigureAwait(false);
         }
 
-        return reply switch
+        return reply.Value switch
         {
-            ChainIntentView { Status: ChainIntentStatus.Confirmed } view => new EscrowResult(null, view.TransactionHash),
-            ChainIntentView { Status: ChainIntentStatus.Pending } view => EscrowResult.Pending(
+            { Status: ChainIntentStatus.Confirmed } view => new EscrowResult(null, view.TransactionHash),
+            { Status: ChainIntentStatus.Pending } view => EscrowResult.Pending(
                 $"Transaction {intentId} is not final yet. {view.Error ?? "Processing continues in the background."}"
             ),
-            ChainIntentView view => EscrowResult.Failed($"Transaction {intentId} failed and had no effect: {view.Error}"),
-            Refusal refusal => EscrowResult.Pending($"The status of transaction {intentId} is unknown. {refusal.Message}"),
-            _ => throw new InvalidOperationException($"Unexpected reply from the chain actor: {reply.GetType().Name}."),
+            { } view => EscrowResult.Failed($"Transaction {intentId} failed and had no effect: {view.Error}"),
+            null => EscrowResult.Pending($"The status of transaction {intentId} is unknown. {reply.Refusal!.Message}"),
         };
     }
 
-    private async Task<object> AskAsync(object command)
+    private async Task<Reply<ChainIntentView>> AskAsync(object command)
     {
         try
         {
             return registry.TryGet<ActorKeys.Chain>(out var chain)
-                ? await chain.Ask<object>(command, WaitTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false)
+                ? Reply<ChainIntentView>.FromMessage(await chain.Ask<object>(command, WaitTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false))
                 : new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
         }
         catch (AskTimeoutException)
