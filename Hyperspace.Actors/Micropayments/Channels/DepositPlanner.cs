@@ -43,6 +43,12 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
             );
         }
 
+        // A channel that was recovered from the payee's report has terms that this peer never checked.
+        if (state.Funded && ValidateDelay(state.Terms!) is { } unacceptable)
+        {
+            return unacceptable;
+        }
+
         // Peers do not relay tiny deposits, which would also cost more gas than they are worth.
         var max = limit - state.UnspentMicro;
         var min = Math.Clamp(ChannelLimits.MinRelayedMicro, priceMicro - state.UnspentMicro, max);

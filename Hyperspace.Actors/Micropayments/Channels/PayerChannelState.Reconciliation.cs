@@ -70,10 +70,20 @@ internal sealed partial record PayerChannelState
         standing.SettledMicro = (ulong)UInt128.Min(escrowChannel.Settled, Amount.MaxMicroUnits);
         if (reported.Terms.Domain == (uint)ChannelDomain.Batch)
         {
+            // Anyone can fund a channel. Another party's deposit must not end an opening whose authorization can still be executed.
+            var known = FindChannel(standing.ChannelId);
+            if (known is not null && !IsEarlier(reported) && !IsOpen && escrowChannel.Deposit < known.Terms.DepositMicro)
+            {
+                return null;
+            }
+
             // This escrow never finalizes a channel, so a pending top-up can still arrive. A refund lowers its deposit.
             standing.Closed = reported.Standing.Closed && escrowChannel.Deposit == escrowChannel.Settled && ToppingUpMicro == 0;
             standing.Closing |= reported.Standing.Closed;
-            standing.DepositMicro = Math.Max(standing.DepositMicro, escrowChannel.RefundNonce > 0 ? reported.Terms.DepositMicro : 0);
+
+            // The channel ID does not cover the initial deposit, so the payee's figure is used only for an unknown channel that is closed.
+            var initialMicro = known?.Terms.DepositMicro ?? (standing.Closed ? reported.Terms.DepositMicro : 0);
+            standing.DepositMicro = Math.Max(standing.DepositMicro, escrowChannel.RefundNonce > 0 ? initialMicro : 0);
         }
 
         return new ProvenChannel { Terms = reported.Terms, Standing = standing };

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
@@ -66,4 +67,31 @@ public class DepositRulesTests
         Assert.Equal((PaymentOutcome.Accepted, PaymentOutcome.Refused), (closed.GetOutcome("a")!.Outcome, closed.GetOutcome("b")!.Outcome));
         Assert.Equal(900UL, Assert.Single(closed.GetHistory().Channels).Refunded.MicroUnits);
     }
+
+    [Fact]
+    public void Small_deposit_by_the_payee_does_not_end_a_pending_opening()
+    {
+        var opening = new PayerChannelState(ChannelPair.Key).Apply(new PayerChannelEvents.Proposed(ChannelPair.Key.PayeePeerId, Terms, Funded: true));
+
+        Assert.Null(ApplyReport(opening, Terms));
+    }
+
+    [Fact]
+    public void Payee_cannot_inflate_the_deposit_after_a_refund()
+    {
+        var inflated = new ChannelTerms(Terms) { DepositMicro = 5_000_000 };
+
+        Assert.Equal(Terms.DepositMicro, ApplyReport(Closing, inflated)!.Standing.DepositMicro);
+        Assert.Equal(1UL, ApplyReport(new PayerChannelState(ChannelPair.Key), inflated)!.Standing.DepositMicro);
+    }
+
+    private static ProvenChannel? ApplyReport(PayerChannelState state, ChannelTerms terms) =>
+        state.ApplyEscrowState(
+            new ProvenChannel
+            {
+                Terms = terms,
+                Standing = new() { Known = true, ChannelId = ByteString.CopyFrom(ChannelIds.Compute(terms)) },
+            },
+            new EscrowChannel(default, default, default, default, 1, 0, 0, false) { RefundNonce = 1 }
+        );
 }
