@@ -77,6 +77,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         "selfImproving.retract",
         "learning.retract",
         "tool.stream",
+        "wallet.deployEscrow",
         "wallet.send",
     ];
 
