@@ -32,6 +32,14 @@ public class MeteringTests
     }
 
     [Fact]
+    public void Stream_is_not_charged_beyond_a_deposit_that_shrank_below_the_vouchers()
+    {
+        var state = Do(Do(Open, Take(300)) with { DepositMicro = 100 }, Meter("s", 0, 100));
+        var refused = state.Decide(Meter("s", 100, 101));
+        Assert.Equal((null, ErrorCodes.PaymentOverDeposit), (refused.Event, Assert.IsType<VoucherRefused>(refused.Reply).Code));
+    }
+
+    [Fact]
     public void Voided_or_evicted_stream_is_not_metered()
     {
         var state = Do(Do(Open, Take(300)), new PayeeChannelCommands.Resolve(ChannelPair.ChannelId, PayerId, "void"));
@@ -67,7 +75,7 @@ public class MeteringTests
     [Fact]
     public void Active_stream_is_not_evicted_by_other_paid_calls()
     {
-        var state = Open.Apply(new PayeeChannelEvents.VoucherTaken("", 0, 1_000_000, ByteString.Empty));
+        var state = Do(Open.Apply(new PayeeChannelEvents.ToppedUp(1_000_000)), Take(1_000_000));
         for (var total = 1UL; total <= 4; total++)
         {
             state = Do(state, Meter("s", total - 1, total));
@@ -154,20 +162,17 @@ public class MeteringTests
         return ((PayeeChannelSnapshot)ChannelJournal.Format.FromBytes("payee-snapshot:1", bytes)).State;
     }
 
-    private static PayeeChannelState Do(PayeeChannelState state, object command) =>
-        state.Apply(
-            (
-                (PayeeDecision)(
-                    command switch
-                    {
-                        PayeeChannelCommands.AddToBalance take => state.Decide(take),
-                        MeteringCommands.Meter meter => state.Decide(meter),
-                        PayeeChannelCommands.Resolve resolve => state.Decide(resolve),
-                        _ => throw new ArgumentException("Unsupported command.", nameof(command)),
-                    }
-                )
-            ).Event!
-        );
+    private static PayeeChannelState Do(PayeeChannelState state, object command)
+    {
+        var decision = command switch
+        {
+            PayeeChannelCommands.AddToBalance take => state.Decide(take),
+            MeteringCommands.Meter meter => state.Decide(meter),
+            PayeeChannelCommands.Resolve resolve => state.Decide(resolve),
+            _ => throw new ArgumentException("Unsupported command.", nameof(command)),
+        };
+        return state.Apply(decision.Event ?? throw new InvalidOperationException($"The command produced no event. Reply: {decision.Reply}"));
+    }
 
     private static PayeeChannelCommands.AddToBalance Take(ulong cumulative) =>
         new(ChannelPair.ChannelId, PayerId, new() { ChannelId = ByteString.Empty, CumulativeMicro = cumulative });
