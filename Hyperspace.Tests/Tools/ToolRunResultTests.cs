@@ -25,6 +25,8 @@ public class ToolRunResultTests
     private const int MaxFrameBytes = 4 * 1024 * 1024;
     private const string UnpairedSurrogateJson = """{"a":"half \ud83d pair"}""";
 
+    private static readonly int[] Sizes = [0, 1, 1000, 1_000_000, 2_000_000, 5_000_000];
+
     /// <summary>Content blocks as servers send them. The data of the last two is not base64 and must be preserved as is.</summary>
     public static TheoryData<string> Blocks =>
         [
@@ -170,18 +172,17 @@ public class ToolRunResultTests
         Assert.DoesNotContain('\ufffd', run.Content);
     }
 
+    [Fact]
+    public void Result_without_blocks_always_fits_in_a_frame_and_any_truncation_is_reported() =>
+        Assert.All(Sizes.SelectMany(text => Sizes.Select(data => (text, data))), size => AssertFitsOrReportsTruncation(size.text, size.data, []));
+
     [ThoroughProperty(50)]
-    public Property Result_always_fits_in_a_frame_and_any_truncation_is_reported()
+    public Property Result_with_blocks_always_fits_in_a_frame_and_any_truncation_is_reported()
     {
-        var size = Gen.Elements(0, 1, 1000, 1_000_000, 2_000_000, 5_000_000);
-        return Prop.ForAll(size.Three().ToArbitrary(), size.ListOf().ToArbitrary(), (texts, pictures) =>
-        {
-            var blocks = pictures.Take(6).Select(Picture).ToList();
-            var (text, structured) = (new string('ß', texts.Item1), texts.Item2 == 0 ? null : $"\"{new string('x', texts.Item2)}\"");
-            var run = ToolRunResult.Success(text, structured, blocks);
-            var isWhole = run.Content == text && run.Structured == structured && run.Blocks.SequenceEqual(blocks);
-            return new ToolInvocationFrame { Outcome = OutcomeOf(run) }.CalculateSize() <= MaxFrameBytes && isWhole == (run.TruncationNote is null);
-        });
+        var size = Gen.Elements(Sizes);
+        return Prop.ForAll(size.Two().ToArbitrary(), size.NonEmptyListOf().ToArbitrary(), (texts, pictures) =>
+            AssertFitsOrReportsTruncation(texts.Item1, texts.Item2, [.. pictures.Take(6).Select(Picture)])
+        );
     }
 
     /// <summary>Covers results that parse successfully but can throw when they are later read or serialized.</summary>
@@ -247,6 +248,18 @@ public class ToolRunResultTests
             Assert.True(run.Blocks.Count == 1 || run.TruncationNote is not null, json);
             AssertSerializable(OutcomeOf(run));
         }
+    }
+
+    private static void AssertFitsOrReportsTruncation(int textLength, int dataLength, List<ContentBlock> blocks)
+    {
+        var (text, structured) = (new string('ß', textLength), dataLength == 0 ? null : $"\"{new string('x', dataLength)}\"");
+        var run = ToolRunResult.Success(text, structured, blocks);
+
+        // A data-only result also gets its data as text, if both copies fit.
+        var expectedText = textLength == 0 && blocks.Count == 0 && structured is { Length: <= ToolLimits.MaxResultBytes / 2 } ? structured : text;
+        var isWhole = run.Content == expectedText && run.Structured == structured && run.Blocks.SequenceEqual(blocks);
+        Assert.InRange(new ToolInvocationFrame { Outcome = OutcomeOf(run) }.CalculateSize(), 0, MaxFrameBytes);
+        Assert.Equal(isWhole, run.TruncationNote is null);
     }
 
     private static ToolRunResult ToRun(string result)
