@@ -9,7 +9,7 @@ public static class ProjectNames
     private const int MaxLines = 1_000;
 
     /// <summary>
-    /// Returns the last segment of the repository's <c>origin</c> URL in lower case, or the name of its root folder if it has no such remote. Returns null if
+    /// Returns the last name in the repository's <c>origin</c> URL in lower case, or the name of its root folder if the URL has none. Returns null if
     /// the folder is not in a repository or cannot be read.
     /// </summary>
     public static string? Find(string? folder)
@@ -20,7 +20,7 @@ public static class ProjectNames
             {
                 if (FindGitFolder(root) is { } git)
                 {
-                    return Normalize(ReadOriginUrl(Path.Combine(git, "config")) ?? root);
+                    return Normalize(ReadOriginUrl(Path.Combine(git, "config")) ?? "") ?? Normalize(root);
                 }
             }
 
@@ -58,12 +58,13 @@ public static class ProjectNames
 
     private static IEnumerable<string> ReadLines(string path) => new FileInfo(path) is { Exists: true, Length: > 0 } ? File.ReadLines(path).Take(MaxLines) : [];
 
-    private static string? Normalize(string location)
-    {
-        var name = location.TrimEnd('/', '\\').Split('/', '\\', ':')[^1].ToLowerInvariant();
-        name = string.Concat((name.EndsWith(".git", StringComparison.Ordinal) ? name[..^4] : name).Where(IsAllowed).Take(MaxLength));
-        return name.Length > 0 ? name : null;
-    }
+    // A local origin can end in "." or ".git". A lesson with a project name that has no letter or digit is invalid.
+    private static string? Normalize(string location) =>
+        location
+            .ToLowerInvariant()
+            .Split('/', '\\', ':')
+            .Select(name => string.Concat((name.EndsWith(".git", StringComparison.Ordinal) ? name[..^4] : name).Where(IsAllowed).Take(MaxLength)))
+            .LastOrDefault(name => name.Any(char.IsLetterOrDigit));
 
     private static bool IsAllowed(char c) => char.IsLetterOrDigit(c) || c is '.' or '_' or '-';
 }

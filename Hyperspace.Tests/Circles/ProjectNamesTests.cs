@@ -11,6 +11,9 @@ public sealed class ProjectNamesTests : IDisposable
     [Theory]
     [InlineData("git@example.com:team/Shop.git", "shop")]
     [InlineData("https://user:secret@example.com/team/shop/", "shop")]
+    [InlineData("/srv/shop/.", "shop")]
+    [InlineData("/srv/shop/.git", "shop")]
+    [InlineData("..", "my-clone")]
     [InlineData(null, "my-clone")]
     public void Folder_in_a_repository_is_named_after_the_origin_or_the_root(string? origin, string expected)
     {
