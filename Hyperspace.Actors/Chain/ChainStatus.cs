@@ -8,9 +8,12 @@ namespace Hyperspace.Actors.Chain;
 /// <param name="Chain">The name of the chain.</param>
 /// <param name="Problem">The reason that the chain is unavailable, or null if it is available. The message never contains any part of the RPC URL.</param>
 /// <param name="HasGas">Whether the wallet has native currency to pay for gas.</param>
-/// <param name="HasTokens">Whether the wallet has a nonzero balance of the chain's token.</param>
+/// <param name="HasTokens">Whether the wallet holds at least <see cref="MinDepositMicro"/> of the chain's token.</param>
 public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = true, bool HasTokens = true)
 {
+    /// <summary>The smallest balance from which a peer with default settings opens a channel, in micro-units.</summary>
+    public const ulong MinDepositMicro = 10_000;
+
     /// <summary>The wallet's balance of the native currency, in wei.</summary>
     public BigInteger GasWei { get; init; }
 
@@ -32,7 +35,7 @@ public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = tr
                 await node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), "latest").ConfigureAwait(false)
             );
             var tokens = await new EvmChainReader(chain, node).GetTokenBalanceAsync(wallet, cancellationToken).ConfigureAwait(false);
-            return new ChainStatus(chain.Name, null, !gas.IsZero, !tokens.IsZero) { GasWei = gas, TokenMicro = tokens };
+            return new ChainStatus(chain.Name, null, !gas.IsZero, tokens >= MinDepositMicro) { GasWei = gas, TokenMicro = tokens };
         }
         catch (IOException e)
         {

@@ -32,6 +32,7 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
 
             Assert.Equal((0, "", 0, ""), (fund.ExitCode, fund.Errors, payout.ExitCode, payout.Errors));
             Assert.All([address, "never been run on a public chain", "holds 2.5 USDC"], text => Assert.Contains(text, fund.Output, StringComparison.Ordinal));
+            Assert.Contains(TerminalQrCode.Draw(address, useColors: false), fund.Output, StringComparison.Ordinal);
             Assert.Contains("offline for less than 7 days", payout.Output, StringComparison.Ordinal);
             var shown = (await peer.CallAsync("wallet.get"))["result"]!["chains"]!.AsArray().Single()!;
 
@@ -57,18 +58,21 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
     }
 
     [ThoroughFact]
-    public async Task Fund_waits_for_tokens_while_the_peer_is_stopped()
+    public async Task Fund_waits_until_the_balance_covers_a_deposit_while_the_peer_is_stopped()
     {
         var chain = await fixture.ChainAsync();
+        var wallet = IdentityStore.LoadOrCreate(_data, TimeProvider.System).Wallet.Address;
+        await chain.MintAsync(wallet, 9_999);
         await chain.MineAsync(KnownChains.Base.Confirmations);
         using var fund = Cli.Start(null, "wallet", "fund", "--json", "--rpc-url", chain.Options.RpcUrl.ToString(), "--data", _data);
         try
         {
             var configured = JsonNode.Parse((await fund.StandardOutput.ReadLineAsync().WaitAsync(HangGuard.Timeout))!)!;
+            Assert.Contains("at least 0.01 USDC", await fund.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
             await chain.MintAsync(EvmAddress.TryParse((string?)configured["address"]), 1);
             var funded = await Cli.WaitForExitAsync(fund);
 
-            Assert.Equal((0m, 0, 0.000001m), ((decimal)configured["balance"]!, funded.ExitCode, (decimal)JsonNode.Parse(funded.Output)!["balance"]!));
+            Assert.Equal((0.009999m, 0, 0.01m), ((decimal)configured["balance"]!, funded.ExitCode, (decimal)JsonNode.Parse(funded.Output)!["balance"]!));
         }
         finally
         {

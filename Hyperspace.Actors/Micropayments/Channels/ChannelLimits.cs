@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Chain;
+
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>The limits on payment channels. The limits prevent one party from exhausting the other's resources or blocking it indefinitely.</summary>
@@ -90,7 +92,7 @@ internal static class ChannelLimits
     public const int MaxRelayBytes = 16 * 1024;
 
     /// <summary>The minimum amount that a transaction must move for this peer to pay its gas on behalf of another peer, in micro-units.</summary>
-    public const ulong MinRelayedMicro = 10_000;
+    public const ulong MinRelayedMicro = ChainStatus.MinDepositMicro;
 
     /// <summary>The gas that this peer spends per day for all strangers together, on relayed and unprofitable transactions. It covers about 30.</summary>
     public const ulong RelayGasPerDay = 5_000_000;

@@ -41,7 +41,7 @@ internal static class ChainFindings
             ),
             { HasTokens: false } => Findings.Warning(
                 "chain",
-                $"Wallet {address} has no payment tokens on {status.Chain}. The peer can still receive payments on that chain, but cannot make any.",
+                $"Wallet {address} has no payment tokens on {status.Chain}, or too few for a deposit. The peer can still receive payments on that chain.",
                 $"To let this peer make payments, send tokens to {address}. Use the token that is configured in chains.json."
             ),
             _ => null,

@@ -30,7 +30,8 @@ internal static class WalletFundCommand
                     Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
                     if (!status.HasTokens && !parsed.GetValue(noWait))
                     {
-                        await Console.Error.WriteLineAsync($"Waiting for {configured.Chain.Token.Currency}. Ctrl-C stops waiting and loses nothing.");
+                        var minimum = Invariant($"{WalletReport.ToTokens(ChainStatus.MinDepositMicro)} {configured.Chain.Token.Currency}");
+                        await Console.Error.WriteLineAsync($"Waiting for a balance of at least {minimum}. Ctrl-C stops waiting and loses nothing.");
                         status = await WaitForTokensAsync(configured, peer.Address, cancellationToken);
                     }
 
@@ -55,13 +56,13 @@ internal static class WalletFundCommand
             );
     }
 
-    /// <summary>Polls the wallet's balance until it has tokens. Returns null if the user cancels.</summary>
+    /// <summary>Polls the wallet's balance until it covers a deposit. Returns null if the user cancels.</summary>
     private static async Task<ChainStatus?> WaitForTokensAsync(ConfiguredChain configured, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
     {
         var status = configured.Status;
         try
         {
-            while (status.TokenMicro.IsZero)
+            while (status.TokenMicro < ChainStatus.MinDepositMicro)
             {
                 await Task.Delay(PollInterval, cancellationToken);
                 var previous = status.Problem;
