@@ -65,6 +65,13 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
     }
 
     [SkippableFact]
+    public async Task Tool_list_ends_when_the_server_repeats_a_cursor()
+    {
+        var spec = partner.Node("odd-server.mjs", """{"type":"object"}""") with { Env = new Dictionary<string, string> { ["CURSOR"] = "last" } };
+        Assert.Single((await RegisterAsync(spec, ["twice"]))["toolIds"]!.AsArray());
+    }
+
+    [SkippableFact]
     public async Task Only_selected_tools_count_toward_the_tool_limit()
     {
         var spec = partner.Node("odd-server.mjs", "{}") with { Env = new Dictionary<string, string> { ["TOOLS"] = "604" } };

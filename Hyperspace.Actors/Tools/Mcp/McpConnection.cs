@@ -339,6 +339,7 @@ internal sealed class McpConnection : IAsyncDisposable
         {
             var tools = new Dictionary<string, McpTool>(StringComparer.Ordinal);
             var (cursor, length) = ((string?)null, 0L);
+            var cursors = new HashSet<string>(StringComparer.Ordinal);
             for (var page = 0; page < MaxPages; page++)
             {
                 JsonObject parameters = cursor is null ? [] : new() { ["cursor"] = cursor };
@@ -353,7 +354,9 @@ internal sealed class McpConnection : IAsyncDisposable
                 }
 
                 cursor = response.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;
-                if (string.IsNullOrEmpty(cursor))
+
+                // Some servers repeat the cursor on their last page. Following it would return the same tools forever.
+                if (string.IsNullOrEmpty(cursor) || !cursors.Add(cursor))
                 {
                     hadPendingChange = false;
                     UpdateTools(tools);

@@ -2,6 +2,7 @@
 // PORT: serve HTTP, with a single JSON response per request.
 // EVENTS: respond with server-sent events.
 // GZIP: compress the responses.
+// CURSOR: a nextCursor that every page of the tool list repeats.
 // FAILURES: the number of initial HTTP requests to abort.
 import { createServer } from "node:http";
 import { createInterface } from "node:readline";
@@ -65,7 +66,7 @@ const take = (line) => {
     case "initialize":
       return send({ id, result: { protocolVersion: params.protocolVersion, capabilities: { tools: { listChanged: true } }, serverInfo: { name: "example-servers/odd", version: "1" } } });
     case "tools/list":
-      return send({ id, result: { tools: [...tools.map((name) => ({ name, description, inputSchema: { type: "object" } })), ...oddSchema] } });
+      return send({ id, result: { tools: [...tools.map((name) => ({ name, description, inputSchema: { type: "object" } })), ...oddSchema], nextCursor: process.env.CURSOR } });
     case "tools/call":
       return calls[params.name](id, params.arguments);
     default:
