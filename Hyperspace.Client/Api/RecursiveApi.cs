@@ -86,7 +86,7 @@ public sealed record RecursiveAnswer(
 public sealed record RecursiveResume(
     [MaxLength(64)] string TaskId,
     [MaxLength(128)] string? SessionId = null,
-    decimal? Budget = null,
+    BudgetTerms? Budget = null,
     [Range(1, 604_800_000)] int? TimeoutMs = null,
     bool Wait = true
 ) : IRequest<TaskResult>;

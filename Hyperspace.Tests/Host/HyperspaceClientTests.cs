@@ -96,6 +96,17 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         var run = JsonNode.Parse($$$"""{"task":"a","plan":{"steps":[{"id":"a","tool":"a/b"}]},"wait":false,"budget":{{{budget}}} }""")!.AsObject();
         Assert.Equal(0.25m, (await peer.CallAsync("recursive.run", run))["result"]!["budget"]!.GetValue<decimal>());
 
+        run["wait"] = true;
+        run["budget"] = 1;
+        var failed = await peer.CallAsync("recursive.run", run.DeepClone().AsObject());
+        var resume = new JsonObject
+        {
+            ["taskId"] = failed["result"]!["taskId"]!.DeepClone(),
+            ["budget"] = JsonNode.Parse(budget),
+            ["wait"] = false,
+        };
+        Assert.Equal(0.25m, (await peer.CallAsync("recursive.resume", resume))["result"]!["budget"]!.GetValue<decimal>());
+
         // The payee is validated after the budget has been read.
         var channel = await peer.CallAsync("micropayments.channel.open", new JsonObject { ["payee"] = "nobody", ["budget"] = JsonNode.Parse(budget) });
         Assert.Contains("payee", channel["error"]!["message"]!.GetValue<string>(), StringComparison.Ordinal);

@@ -187,7 +187,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         }
 
         var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
-        var budget = request.Budget?.ToAmount(earlier.Budget.Currency) ?? earlier.Budget - earlier.Spent;
+        var budget = request.Budget?.ToLimit(earlier.Budget.Currency.Code) ?? earlier.Budget - earlier.Spent;
         if (request.Budget is null && sessionId is { } payer && (await actors.GetSessionAsync(payer.Value, cancellationToken)).Budget.Remaining is var left)
         {
             budget = left.Currency == budget.Currency && left < budget ? left : budget;

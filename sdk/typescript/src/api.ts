@@ -1199,7 +1199,7 @@ export interface RecursiveResumeParams {
   /** The ID of the session to charge. Defaults to the session of the earlier task. */
   sessionId?: string | null | undefined
   /** The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget. */
-  budget?: number | string | null | undefined
+  budget?: number | string | BudgetTerms | null | undefined
   /** The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task. */
   timeoutMs?: number | null | undefined
   /** Whether to wait until the new task ends or has an open question. Default: true. */

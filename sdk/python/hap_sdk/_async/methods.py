@@ -1252,7 +1252,7 @@ class RecursiveMethods(ServeMixin, Methods):
         task_id: str,
         *,
         session_id: Optional[str] = None,
-        budget: Optional[api.Amount] = None,
+        budget: Optional[Union[api.Amount, Union[api.BudgetTerms, Record]]] = None,
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
     ) -> api.TaskResult:
