@@ -75,6 +75,7 @@ public class PaidCallTests(ITestOutputHelper output)
         var session = await pair.BeginAsync(2 * Rounds * Burst * PaidPair.Price);
         var (served, refunds) = (pair.Tool.Served, await PaidPair.RefundsAsync(pair.Payee, "payee"));
         var paid = (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent;
+        var succeeded = 0;
         for (var round = 0; round < Rounds; round++)
         {
             var answered = 0;
@@ -86,7 +87,7 @@ public class PaidCallTests(ITestOutputHelper output)
                 {
                     try
                     {
-                        await pair.InvokeAsync(session, i);
+                        Interlocked.Add(ref succeeded, (await pair.InvokeAsync(session, i))!["ok"]!.GetValue<bool>() ? 1 : 0);
                     }
                     catch (Exception e) when (e is CommandException or HttpRequestException or TaskCanceledException)
                     {
@@ -110,30 +111,28 @@ public class PaidCallTests(ITestOutputHelper output)
             );
             Assert.InRange(paidSide - signedSide, 0, Burst * PaidPair.Price);
 
-            await Eventually.PollAsync(
+            // Refunds of failed calls can arrive between any two reads, so the checks use one reading in which all three accounts agree.
+            var (payer, payee, spent, _) = await Eventually.PollAsync(
                 async () =>
                 {
                     var budget = (await pair.SessionAsync(session))["budget"]!;
-                    var (payerChannel, payeeChannel) = (await PaidPair.ChannelAsync(pair.Payer, "payer"), await PaidPair.ChannelAsync(pair.Payee, "payee"));
                     return (
-                        payerChannel.InFlight,
-                        Reserved: budget["reserved"]!.GetValue<decimal>(),
+                        Payer: await PaidPair.ChannelAsync(pair.Payer, "payer"),
+                        Payee: await PaidPair.ChannelAsync(pair.Payee, "payee"),
                         Spent: budget["spent"]!.GetValue<decimal>(),
-                        Earned: payeeChannel.Spent - paid
+                        Reserved: budget["reserved"]!.GetValue<decimal>()
                     );
                 },
-                state => state is { InFlight: false, Reserved: 0 } && state.Spent == state.Earned
+                state => state is { Payer.InFlight: false, Reserved: 0 } && state.Spent == state.Payee.Spent - paid && state.Payer.Accepted == state.Payee.Spent
             );
-            var payer = await PaidPair.ChannelAsync(pair.Payer, "payer");
-            var payee = await PaidPair.ChannelAsync(pair.Payee, "payee");
-            var spent = (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>();
             output.WriteLine(
                 $"round {round}: killed the {victim} after {killAfter + 1} responses; session spent {spent}, payer's channel {payer.Accepted}, payee "
-                    + $"accepted {payee.Accepted} and spent {payee.Spent}, served {pair.Tool.Served}"
+                    + $"accepted {payee.Accepted} and spent {payee.Spent}, served {pair.Tool.Served}, succeeded {succeeded}"
             );
-            Assert.Equal(payee.Spent, payer.Accepted);
-            Assert.Equal(payee.Spent - paid, spent);
-            Assert.InRange(payee.Accepted - payee.Spent, 0, Burst * PaidPair.Price);
+            Assert.True(spent >= succeeded * PaidPair.Price, "A call that succeeded was refunded.");
+
+            // The payer polls for refunds with backoff, so the refunds of several rounds can arrive together.
+            Assert.InRange(payee.Accepted - payee.Spent, 0, (((round + 1) * Burst) - succeeded) * PaidPair.Price);
 
             // A call that the killed payee served but never responded to is refunded.
             var given = spent + await PaidPair.RefundsAsync(pair.Payee, "payee") - refunds;
