@@ -8,8 +8,8 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// Kills the buyer, as <c>kill -9</c> would, at each automatic step of a funded channel, and then kills the seller for good. No command closes a channel. One
-/// history covers all crash points, because each restart is expensive.
+/// Kills the buyer or the seller, as <c>kill -9</c> would, at the steps of a funded channel. Each test covers several crash points in one history, because
+/// each restart is expensive.
 /// </summary>
 public sealed class DepositFaultTests : IAsyncLifetime
 {
@@ -41,23 +41,7 @@ public sealed class DepositFaultTests : IAsyncLifetime
     {
         await using var chain = await (isBatch ? LocalChain.StartBaseAsync() : LocalChain.StartAsync(808080));
         await using var tool = await CountingTool.StartAsync();
-        await File.WriteAllTextAsync(ChainsFile, isBatch ? chain.BaseChainsFile() : GetNativeChainsFile(chain));
-        _seller = await StartAsync("seller", null, "--stranger-credit", "0");
-        await _seller.Api.CallAsync(
-            "tool.register",
-            new JsonObject
-            {
-                ["name"] = "count",
-                ["description"] = "Counts its calls.",
-                ["inputSchema"] = new JsonObject { ["type"] = "object" },
-                ["price"] = 0.001m,
-                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
-            }
-        );
-        await StartBuyerAsync("1h");
-        var wallet = GetWallet("buyer");
-        await chain.FundAsync(wallet, FundsMicro);
-        await chain.FundAsync(GetWallet("seller"), 0);
+        var wallet = await StartFundedPairAsync(chain, tool, isBatch);
 
         // The two escrows share one state machine, so they divide the crash points before and after each transaction between them.
         await CrashAsync(isBatch ? ChannelFaults.PayerFunded : "payer.proposed", () => PaidPair.WaitForFailureAsync(InvokeAsync()), "1h");
@@ -84,15 +68,85 @@ public sealed class DepositFaultTests : IAsyncLifetime
 
         // The seller never claimed its two calls.
         Assert.Equal((2, FundsMicro), (tool.Served, (ulong)await chain.TokensOfAsync(wallet)));
-        await UntilAsync("the channel is closed", async () =>
-            (await _buyer.Api.CallAsync("micropayments.channel.list"))!.AsArray().Single()!["phase"]!.GetValue<string>() == "closed"
-        );
+        await UntilAsync("the channel is closed", IsClosedAsync);
         var audit = (await _buyer.Api.CallAsync("ledger.audit"))!;
         Assert.True(audit["ok"]!.GetValue<bool>() && audit["skipped"] is JsonArray { Count: 0 }, audit.ToJsonString());
         var account = $"wallet:{chain.Options.ChainId}:{Hex.Encode(chain.Options.Token.Address.Span)}";
         var lines = (await _buyer.Api.CallAsync("ledger.statement", new JsonObject { ["account"] = account }))!["lines"]!.AsArray();
         Assert.Equal([-0.0015m, -0.001m, 0.0025m], lines.Select(line => line!["amount"]!.GetValue<decimal>()));
     }
+
+    [ThoroughTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Seller_gets_exactly_its_served_calls_despite_crashes_while_opening_paying_and_closing(bool isBatch)
+    {
+        await using var chain = await (isBatch ? LocalChain.StartBaseAsync() : LocalChain.StartAsync(808080));
+        await using var tool = await CountingTool.StartAsync();
+        var wallet = await StartFundedPairAsync(chain, tool, isBatch);
+
+        await CrashSellerAsync("payee.opened");
+        await PayAsync();
+        await CrashSellerAsync("payee.voucher-taken");
+        await PayAsync();
+
+        // A closed channel can no longer refund the call that the crash interrupted.
+        await UntilAsync("only served calls are charged", async () => (await GetChannelAsync())["accepted"]!.GetValue<decimal>() == tool.Served * 0.001m);
+        await CrashAsync(isBatch ? "payer.closing-begun" : ChannelFaults.PayerCloseAnswered, () => PaidPair.WaitForFailureAsync(CloseAsync()), "1s");
+        await UntilAsync("the channel is closed", IsClosedAsync);
+
+        var earnedMicro = (ulong)tool.Served * 1_000;
+        await UntilAsync($"the seller has {earnedMicro}", async () => await chain.TokensOfAsync(GetWallet("seller")) >= earnedMicro);
+        Assert.Equal(
+            (FundsMicro - earnedMicro, earnedMicro),
+            ((ulong)await chain.TokensOfAsync(wallet), (ulong)await chain.TokensOfAsync(GetWallet("seller")))
+        );
+
+        async Task<JsonNode?> CloseAsync()
+        {
+            var channel = await GetChannelAsync();
+            return await _buyer.Api.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel["channelId"]!.DeepClone() });
+        }
+    }
+
+    private async Task<ReadOnlyMemory<byte>> StartFundedPairAsync(LocalChain chain, CountingTool tool, bool isBatch)
+    {
+        await File.WriteAllTextAsync(ChainsFile, isBatch ? chain.BaseChainsFile() : GetNativeChainsFile(chain));
+        await StartSellerAsync();
+        await _seller.Api.CallAsync(
+            "tool.register",
+            new JsonObject
+            {
+                ["name"] = "count",
+                ["description"] = "Counts its calls.",
+                ["inputSchema"] = new JsonObject { ["type"] = "object" },
+                ["price"] = 0.001m,
+                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+            }
+        );
+        await StartBuyerAsync("1h");
+        await chain.FundAsync(GetWallet("buyer"), FundsMicro);
+        await chain.FundAsync(GetWallet("seller"), 0);
+        return GetWallet("buyer");
+    }
+
+    private async Task CrashSellerAsync(string point)
+    {
+        _seller.CrashAt(point);
+        var call = Record.ExceptionAsync(InvokeAsync);
+        await UntilAsync($"the seller reaches {point}", () => Task.FromResult(!_seller.IsRunning));
+        Assert.Equal(137, await _seller.WaitForExitAsync(default));
+        await _seller.DisposeAsync();
+        await StartSellerAsync();
+        await _buyer.Api.CallAsync("node.connect", new JsonObject { ["multiaddr"] = _seller.Listen });
+        await call;
+    }
+
+    private async Task StartSellerAsync() => _seller = await StartAsync("seller", null, "--stranger-credit", "0");
+
+    private async Task<JsonNode> GetChannelAsync() => (await _buyer.Api.CallAsync("micropayments.channel.list"))!.AsArray().Single()!;
+
+    private async Task<bool> IsClosedAsync() => (await GetChannelAsync())["phase"]!.GetValue<string>() == "closed";
 
     private static bool AsksForGas(string text) =>
         text.Contains("has not returned a deposit", StringComparison.Ordinal) && text.Contains("Send a little ETH", StringComparison.Ordinal);
