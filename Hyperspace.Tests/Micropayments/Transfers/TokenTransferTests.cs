@@ -113,6 +113,21 @@ public sealed class TokenTransferTests(WalletPeers peers) : IClassFixture<Wallet
     }
 
     [SkippableFact]
+    public async Task Send_command_moves_the_amount_and_balance_command_shows_the_rest()
+    {
+        await peers.ResetAsync();
+        var (to, data) = (WalletPeers.NewAddress(), peers.DebtorProcess.DataDirectory);
+        var before = (decimal)await peers.Chain.TokensOfAsync(Debtor.Wallet.Address);
+
+        var send = await Cli.RunAsync(null, "wallet", "send", Hex.Encode(to), "1.25", "--yes", "--data", data);
+        var balance = await Cli.RunAsync(null, "wallet", "balance", "--json", "--data", data);
+
+        Assert.True(send.ExitCode == 0, send.Errors);
+        Assert.Equal(1_250_000, await peers.Chain.TokensOfAsync(to));
+        Assert.Equal((before - 1_250_000) / 1_000_000, (decimal)JsonNode.Parse(balance.Output)!["chains"]![0]!["balance"]!);
+    }
+
+    [SkippableFact]
     public async Task Commands_need_confirmation_and_pay_the_net_debt_once()
     {
         await peers.ResetAsync();
