@@ -85,6 +85,16 @@ public class RetentionTests
         await using var pair = await AgingPair.StartAsync(database);
         var (buyer, seller) = (pair.Buyer, pair.Seller);
         await buyer.CallAsync("memory.store", new { content = "Airships float." });
+        await buyer.CallAsync("lessons.add", new { text = "Check the wind first." });
+        var exemplar = await buyer.CallAsync(
+            "selfImproving.recordTrajectory",
+            new
+            {
+                taskType = "flight",
+                steps = new[] { new { name = "launch" } },
+                reward = 1,
+            }
+        );
         var (idle, task, active) = (await pair.CallAsync(80), await pair.RunTaskAsync(), await pair.BeginAsync());
         await pair.InvokeAsync(active, -1, "once");
         var run = new AgentRun("run", 1, buyer.Process.Services.GetRequiredService<IHyperspaceApi>(), pair.Time);
@@ -135,6 +145,11 @@ public class RetentionTests
         await AuditAsync(buyer);
         await AuditAsync(seller);
         Assert.Contains("Airships", (await buyer.CallAsync("memory.list")).ToJsonString(), StringComparison.Ordinal);
+        await WaitForTextAsync("Check the wind first.", "lessons.list", new { });
+        await WaitForTextAsync((string)exemplar["trajectoryId"]!, "selfImproving.query", new { taskType = "flight" });
+
+        Task WaitForTextAsync(string text, string method, object parameters) =>
+            Eventually.TrueAsync(async () => (await buyer.CallAsync(method, parameters)).ToJsonString().Contains(text, StringComparison.Ordinal));
 
         async Task CallFirstInDefaultSessionAsync(string name)
         {
