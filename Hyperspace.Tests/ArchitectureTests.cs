@@ -62,6 +62,7 @@ public partial class ArchitectureTests
         ["Learning"] = ["Guard", "Replication", "Reputation"],
         ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Replication", "Reputation"],
         ["Tasks"] = ["Replication", "Reputation", "State", "Tools"],
+        ["Inference"] = ["Guard", "Micropayments", "Reputation", "Tools"],
     };
 
     // Lowest layer first. A folder may use only the folders before it. Files in a project's root wire the folders together and may use all of them.

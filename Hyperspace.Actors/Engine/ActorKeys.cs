@@ -37,6 +37,9 @@ public static class ActorKeys
     /// <summary>The actor that sends tokens from this peer's wallet (<c>TokenTransferCommands</c>).</summary>
     public sealed class TokenTransfers;
 
+    /// <summary>The actor that manages the models that this peer sells (<c>ModelCommands</c>).</summary>
+    public sealed class Models;
+
     /// <summary>The double-entry ledger (<c>LedgerCommands</c>).</summary>
     public sealed class Ledger;
 

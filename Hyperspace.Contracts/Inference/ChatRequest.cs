@@ -1,0 +1,159 @@
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Hyperspace.Contracts.Inference;
+
+/// <summary>A request in the shape of OpenAI's chat completions API. Requests for the other APIs are translated to it.</summary>
+public sealed record ChatRequest
+{
+    /// <summary>The maximum size of a request, in bytes.</summary>
+    public const int MaxBytes = 16 << 20;
+
+    // A chat template adds markers to each message, and instructions if there are tools.
+    private const int MaxTemplateTokens = 1024;
+    private const int MaxTokensPerImage = 16_384;
+    private const int TypicalTokensPerImage = 1024;
+    private const int TypicalBytesPerToken = 4;
+
+    // Either the seller sets these fields, or they would identify the buyer's users.
+    private static readonly string[] RemovedFields =
+    [
+        "model",
+        "stream",
+        "stream_options",
+        "max_tokens",
+        "max_completion_tokens",
+        "n",
+        "user",
+        "metadata",
+        "safety_identifier",
+        "prompt_cache_key",
+        "store",
+    ];
+
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private ChatRequest() { }
+
+    /// <summary>The model's name, or <c>auto</c>.</summary>
+    public required string Model { get; init; }
+
+    /// <summary>The request as a UTF-8 JSON object, without the model, the token limit, the streaming options and user identifiers.</summary>
+    public ReadOnlyMemory<byte> Body { get; private init; }
+
+    /// <summary>The maximum number of output tokens, or null if the client set none. A request to a backend always has a positive value.</summary>
+    public int? MaxTokens { get; init; }
+
+    /// <summary>The features that a model needs to serve the request.</summary>
+    public ModelFeatures Needs { get; private init; }
+
+    /// <summary>An estimate of the prompt's tokens, for use when the backend reports no count.</summary>
+    public long EstimatedInputTokens { get; private init; }
+
+    /// <summary>The maximum number of prompt tokens that any tokenizer can count. A buyer never pays for more.</summary>
+    public long MaxInputTokens { get; private init; }
+
+    /// <summary>A hash of the messages up to the first user message. The turns of a conversation share it. It is valid only within one process.</summary>
+    public int PrefixHash { get; private init; }
+
+    /// <summary>Validates a chat completions request. <paramref name="json"/> is not modified.</summary>
+    public static bool TryCreate(JsonObject json, [NotNullWhen(true)] out ChatRequest? request, [NotNullWhen(false)] out ModelError? error)
+    {
+        (request, error) = (null, Validate(json));
+        if (error is not null)
+        {
+            return false;
+        }
+
+        var body = WriteBody(json);
+        if (body.Length > MaxBytes)
+        {
+            error = new ModelError(413, "too_large", $"The request has {body.Length} bytes, and the maximum is {MaxBytes}. Send fewer or smaller images.");
+            return false;
+        }
+
+        var messages = json["messages"]!.AsArray();
+        var images = messages
+            .Select(m => m!["content"])
+            .OfType<JsonArray>()
+            .SelectMany(parts => parts)
+            .OfType<JsonObject>()
+            .Select(GetImageUrl)
+            .OfType<string>()
+            .ToList();
+        var textBytes = Math.Max(0, body.Length - images.Sum(url => (long)Encoding.UTF8.GetByteCount(url)));
+        request = new ChatRequest
+        {
+            Model = (string)json["model"]!,
+            Body = body,
+            MaxTokens = (int?)GetInteger(json["max_completion_tokens"] ?? json["max_tokens"]),
+            Needs =
+                ModelFeatures.Chat
+                | (json["tools"] is JsonArray { Count: > 0 } ? ModelFeatures.Tools : ModelFeatures.None)
+                | (images.Count > 0 ? ModelFeatures.Images : ModelFeatures.None),
+            EstimatedInputTokens = (textBytes / TypicalBytesPerToken) + 1 + ((long)images.Count * TypicalTokensPerImage),
+            MaxInputTokens = textBytes + MaxTemplateTokens + ((long)images.Count * MaxTokensPerImage),
+            PrefixHash = HashPrefix(messages),
+        };
+        return true;
+    }
+
+    private static ModelError? Validate(JsonObject json) =>
+        GetString(json["model"]) is not { Length: > 0 and <= 200 } ? ModelError.Invalid("Invalid model: expected a name from GET /v1/models, or \"auto\".")
+        : json["messages"] is not JsonArray { Count: > 0 } messages || messages.Any(m => m is not JsonObject message || GetString(message["role"]) is null)
+            ? ModelError.Invalid("Invalid messages: expected a non-empty array of objects that each have a role.")
+        : (json["max_completion_tokens"] ?? json["max_tokens"]) is { } limit && GetInteger(limit) is not (> 0 and <= int.MaxValue)
+            ? ModelError.Invalid("Invalid max_tokens: expected a positive integer.")
+        : json["n"] is { } n && GetInteger(n) != 1 ? ModelError.Invalid("Invalid n: backends count only one choice correctly. Send one request per choice.")
+        : null;
+
+    private static ReadOnlyMemory<byte> WriteBody(JsonObject json)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(body, WriterOptions))
+        {
+            writer.WriteStartObject();
+            foreach (var (name, value) in json)
+            {
+                if (value is not null && !RemovedFields.Contains(name))
+                {
+                    writer.WritePropertyName(name);
+                    value.WriteTo(writer);
+                }
+            }
+
+            writer.WriteEndObject();
+        }
+
+        return body.WrittenMemory;
+    }
+
+    private static int HashPrefix(JsonArray messages)
+    {
+        var hash = new HashCode();
+        foreach (var message in messages)
+        {
+            hash.Add(message!["content"]?.ToJsonString());
+            if (GetString(message["role"]) == "user")
+            {
+                break;
+            }
+        }
+
+        return hash.ToHashCode();
+    }
+
+    private static string? GetImageUrl(JsonObject part) => GetString(part["image_url"] is JsonObject image ? image["url"] : part["image_url"]);
+
+    private static string? GetString(JsonNode? node) => node is JsonValue value && value.TryGetValue(out string? text) ? text : null;
+
+    // A node that was built in code converts only to the type that it was built from.
+    private static long? GetInteger(JsonNode? node) =>
+        node?.GetValueKind() == JsonValueKind.Number && long.TryParse(node.ToJsonString(), System.Globalization.CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
+}

@@ -1,0 +1,39 @@
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Contracts.Inference;
+
+/// <summary>A model as its seller announces it.</summary>
+/// <param name="Name">The backend's name for the model.</param>
+/// <param name="Price">The price.</param>
+/// <param name="Features">The features that the model supports.</param>
+/// <param name="ContextTokens">The size of one request's context, or 0 if unknown.</param>
+public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Features, int ContextTokens)
+{
+    /// <summary>The name with which a client lets the peer choose a model.</summary>
+    public const string Auto = "auto";
+
+    /// <summary>The maximum length of a model's name.</summary>
+    public const int MaxNameLength = 200;
+
+    /// <summary>The output limit of a request that sets none, if the context size is unknown.</summary>
+    public const int DefaultMaxTokens = 8192;
+
+    /// <summary>The peers that can discover and use the model.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
+
+    /// <summary>The name under which the ledger and the activity feed list the model's earnings.</summary>
+    public string LedgerName => $"model:{Name}";
+
+    /// <summary>Returns whether a string is a valid model name: printable, without leading or trailing spaces, and not <see cref="Auto"/>.</summary>
+    public static bool IsValidName(string name) => name.Length is > 0 and <= MaxNameLength && name != Auto && name == name.Trim() && !name.Any(char.IsControl);
+
+    /// <summary>Returns the positive output limit to send to the backend. It never exceeds the context size.</summary>
+    public int GetMaxTokens(ChatRequest request) =>
+        ContextTokens > 0 ? Math.Min(request.MaxTokens ?? ContextTokens, ContextTokens) : request.MaxTokens ?? DefaultMaxTokens;
+}
+
+/// <summary>A model that this peer sells, with the settings that only the seller knows.</summary>
+/// <param name="Offer">The announced part.</param>
+/// <param name="Backend">The server that runs the model.</param>
+/// <param name="Concurrency">The maximum number of requests that run on the backend at the same time.</param>
+public sealed record SoldModel(ModelOffer Offer, BackendAddress Backend, int Concurrency);
