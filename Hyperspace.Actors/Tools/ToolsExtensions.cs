@@ -254,12 +254,7 @@ public static class ToolsExtensions
             var chains = resolver.GetService<IChains>();
             var upto = new UptoOffers(chains, resolver.GetService<IEvmNodes>(), peer.Identity.Wallet.Address, log, peer.Time);
             var chargeVerifier = new ChargeVerifier(pay, chains, peer.Identity.Wallet.Address, key, peer.Time, RandomNumberGenerator.GetBytes);
-            var sessions = new HttpStreamSeller(
-                calls,
-                new MppSessionVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, RandomNumberGenerator.GetBytes),
-                registry,
-                peer.Time
-            );
+            var sessionVerifier = new MppSessionVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, RandomNumberGenerator.GetBytes);
             var funds = new PayerBalanceCache(chains, peer.Time);
             var batch = new HttpBatchSeller(
                 calls,
@@ -274,24 +269,10 @@ public static class ToolsExtensions
                 log,
                 peer.Time
             );
-            resolver
-                .GetService<ToolSales>()
-                .SetSeller(
-                    new HttpToolSeller(
-                        calls,
-                        catalog,
-                        chargeVerifier,
-                        sessions,
-                        batch,
-                        upto,
-                        funds,
-                        registry,
-                        outcomes,
-                        handler.PaidRuns,
-                        responseBudget,
-                        peer.Time
-                    )
-                );
+            var (charges, sessions) = (new HttpCharges(chargeVerifier, upto, funds, registry, peer.Time), new HttpSessions(sessionVerifier, registry));
+            var (sales, streamSeller) = (resolver.GetService<ToolSales>(), new HttpStreamSeller(calls, sessions, registry, peer.Time));
+            sales.Payments = new HttpPayments(charges, sessions);
+            sales.SetSeller(new HttpToolSeller(calls, catalog, charges, streamSeller, batch, outcomes, handler.PaidRuns, responseBudget, peer.Time));
         }
 
         CoordinatedShutdown

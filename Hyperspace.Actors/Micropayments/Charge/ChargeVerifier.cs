@@ -281,7 +281,7 @@ internal sealed class ChargeVerifier(
         return authorization switch
         {
             _ when route.IsMetered && permit is null => Reject(
-                PaymentProblem.InvalidChallenge("This tool is charged per token. Choose an option from this response.")
+                PaymentProblem.InvalidChallenge("This resource is charged per token. Choose an option from this response.")
             ),
             _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Reject(
                 PaymentProblem.NotVerified("The authorization's recipient does not match the wallet address in the payment request.")

@@ -52,7 +52,16 @@ internal sealed record SessionProfile(string Method, ChannelDomain Domain)
 /// <param name="SuggestedDeposit">The recommended deposit for a channel.</param>
 /// <param name="Description">A human-readable description of the resource.</param>
 /// <param name="ChannelId">The channel that the client claims to have, or null if the client did not specify one.</param>
-internal sealed record SessionRoute(string Path, Amount UnitPrice, Amount SuggestedDeposit, string Description, ChannelId? ChannelId);
+internal sealed record SessionRoute(string Path, Amount UnitPrice, Amount SuggestedDeposit, string Description, ChannelId? ChannelId)
+{
+    /// <summary>
+    /// Whether tokens have no single price. <see cref="UnitPrice"/> is then the amount by which the request's voucher must grow, and differs between challenges.
+    /// </summary>
+    public bool IsPricedPerRequest { get; init; }
+
+    /// <summary>The hash of the request to which a challenge is bound, or null to accept the challenge of any request for the path.</summary>
+    public string? Fingerprint { get; init; }
+}
 
 /// <summary>
 /// A client's response to an MPP session challenge that this peer issued. The voucher in it has not been verified yet. The payment channel verifies it later.
@@ -93,7 +102,13 @@ internal sealed class MppSessionVerifier(
     /// <summary>Creates a new challenge for each combination of supported chain and MPP session variant.</summary>
     public IReadOnlyList<string> CreateChallenges(SessionRoute route)
     {
-        var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });
+        var bound = new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path };
+        if (route.Fingerprint is not null)
+        {
+            bound["request"] = route.Fingerprint;
+        }
+
+        var opaque = CanonicalJson.ToBase64Url(bound);
         return
         [
             .. GetOffers(route.UnitPrice.Currency)
@@ -139,7 +154,9 @@ internal sealed class MppSessionVerifier(
         if (
             !key.Verify(challenge)
             || challenge.Realm != _realm
-            || JsonObjectMembers.GetString(CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [], "resource") != route.Path
+            || CanonicalJson.FromBase64Url(challenge.Opaque ?? "") is not { } bound
+            || JsonObjectMembers.GetString(bound, "resource") != route.Path
+            || (route.Fingerprint is not null && JsonObjectMembers.GetString(bound, "request") != route.Fingerprint)
         )
         {
             return (
@@ -155,7 +172,7 @@ internal sealed class MppSessionVerifier(
             || chains.FirstOrDefault(c => c.ChainId == chainId) is not { } chain
             || profile.GetEscrow(chain) is not { } escrow
             || JsonObjectMembers.GetString(details, "escrowContract") != Hex.Encode(escrow.Span)
-            || JsonObjectMembers.GetString(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
+            || (!route.IsPricedPerRequest && JsonObjectMembers.GetString(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture))
         )
         {
             return (
@@ -235,7 +252,7 @@ internal sealed class MppSessionVerifier(
                 ["methodDetails"] = details,
                 ["recipient"] = Hex.Encode(payTo.Span),
                 ["suggestedDeposit"] = route.SuggestedDeposit.MicroUnits.ToString(CultureInfo.InvariantCulture),
-                ["unitType"] = "token",
+                ["unitType"] = route.IsPricedPerRequest ? "request" : "token",
             }
         );
     }

@@ -1,9 +1,6 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using System.Threading.Channels;
-using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
@@ -23,14 +20,13 @@ namespace Hyperspace.Actors.Tools.Sales;
 /// sent as server-sent events. When the current voucher is used up, the stream pauses and asks for a new one. The stream resumes after the client posts the new
 /// voucher to the same URL.
 /// </summary>
-internal sealed class HttpStreamSeller(InboundToolCalls calls, MppSessionVerifier verifier, IReadOnlyActorRegistry registry, TimeProvider time)
+internal sealed class HttpStreamSeller(InboundToolCalls calls, HttpSessions sessions, IReadOnlyActorRegistry registry, TimeProvider time)
 {
-    private const string OnChainPayerPrefix = "eip155:";
     private const int SuggestedTokens = 1000;
     private int _running;
 
     /// <summary>Returns whether streams can be paid for in the tool's currency.</summary>
-    public bool AcceptsCurrency(ToolDefinition definition) => verifier.Accepts(definition.Price.Currency);
+    public bool AcceptsCurrency(ToolDefinition definition) => sessions.Verifier.Accepts(definition.Price.Currency);
 
     public async Task<SaleResponse> ServeAsync(RegisteredTool tool, SaleRequest request, CancellationToken cancellationToken)
     {
@@ -58,7 +54,7 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, MppSessionVerifie
                 );
         }
 
-        var (credential, problem) = verifier.ReadCredential(header, route);
+        var (credential, problem) = sessions.Verifier.ReadCredential(header, route);
         if (credential is null)
         {
             return CreateChallengeResponse(route, problem!);
@@ -78,77 +74,17 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, MppSessionVerifie
             return SaleResponses.Refused(refusal);
         }
 
-        var reply = await ApplyAsync(credential).ConfigureAwait(false);
-        return reply.Value switch
+        return await sessions.ApplyAsync(credential, definition.Price.Currency).ConfigureAwait(false) switch
         {
-            PayeeChannelView view when view.Deposit.Currency != definition.Price.Currency => CreateChallengeResponse(
-                route,
-                PaymentProblem.NotVerified("The payment channel uses a different currency than the tool's price.")
-            ),
-            PayeeChannelView view when requestsContent => CreateStreamResponse(tool, request.Parameters, credential, view, cancellationToken),
-            PayeeChannelView view => CreateReceiptResponse(credential, view),
-            VoucherRefused { Code: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentOverDeposit } refused => CreateChallengeResponse(
-                route,
-                PaymentProblem.Insufficient(refused.Message)
-            ),
-            VoucherRefused refused => CreateChallengeResponse(route, PaymentProblem.NotVerified(refused.Message)),
-            _ when reply.Refusal is { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => CreateChallengeResponse(
-                route,
-                PaymentProblem.NotVerified(refused.Message)
-            ),
-            _ => SaleResponses.Refused(reply.Refusal!),
+            { Value.Channel: { } view } when requestsContent => CreateStreamResponse(tool, request.Parameters, credential, view, cancellationToken),
+            { Value.Channel: { } view } => SaleResponses.Receipt(StreamEvents.CreateReceipt(credential, view.Accepted, view.Spent, null, time.GetUtcNow())),
+            { Refusal: { } refused } when HttpSessions.ToProblem(refused) is { } unpaid => CreateChallengeResponse(route, unpaid),
+            var refused => SaleResponses.Refused(refused.Refusal!),
         };
     }
 
     private SaleResponse CreateChallengeResponse(SessionRoute route, PaymentProblem problem) =>
-        SaleResponses.PaymentRequired(problem, verifier.CreateChallenges(route));
-
-    /// <summary>
-    /// Performs the payment channel action that an HTTP client requested, such as a top-up. The channel is first loaded from the on-chain escrow. Returns the
-    /// updated channel or a refusal.
-    /// </summary>
-    private async Task<Reply<IPayeeChannelReply>> ApplyAsync(SessionCredential credential)
-    {
-        var opened = await AskChannelAsync(new PayeeChannelCommands.OpenOnChain(credential.ChannelId, credential.ChainId, credential.Profile.Domain))
-            .ConfigureAwait(false);
-        if (opened.Value is not PayeeChannelView view)
-        {
-            return opened;
-        }
-
-        // A payer with a peer id pays over RPC. Reject its channel here, so that a third party that has seen its vouchers cannot spend its balance.
-        if (!view.PayerPeerId.Value.StartsWith(OnChainPayerPrefix, StringComparison.Ordinal))
-        {
-            return new Refusal(
-                ErrorCodes.ChannelRefused,
-                "This payment channel is reserved for calls over the peer-to-peer protocol. Open a separate channel to pay over HTTP."
-            );
-        }
-
-        var done = await AskChannelAsync(
-                credential.Action switch
-                {
-                    SessionAction.TopUp => new PayeeChannelCommands.TopUp(credential.ChannelId, view.PayerPeerId, view.Deposit.MicroUnits),
-                    SessionAction.Close => new PayeeChannelCommands.Close(credential.ChannelId, view.PayerPeerId, credential.Voucher),
-                    _ => new PayeeChannelCommands.AddToBalance(credential.ChannelId, view.PayerPeerId, credential.Voucher!),
-                }
-            )
-            .ConfigureAwait(false);
-        return done.Value is VoucherAccepted accepted
-            ? new Reply<IPayeeChannelReply>(view with { Accepted = accepted.Accepted, Spent = accepted.Spent })
-            : done;
-    }
-
-    private SaleResponse CreateReceiptResponse(SessionCredential credential, PayeeChannelView view)
-    {
-        var receipt = StreamEvents.CreateReceipt(credential, view.Accepted, view.Spent, tokens: null, time.GetUtcNow());
-        return new SaleResponse(
-            200,
-            [("Cache-Control", "private"), (MppReceipt.Header, receipt.ToHeader())],
-            "application/json",
-            Encoding.UTF8.GetBytes(receipt.ToJson().ToJsonString())
-        );
-    }
+        SaleResponses.PaymentRequired(problem, sessions.Verifier.CreateChallenges(route));
 
     private SaleResponse CreateStreamResponse(
         RegisteredTool tool,
@@ -179,6 +115,12 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, MppSessionVerifie
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
+        if (!sessions.Users.TryEnter(credential.ChannelId, reserve: false))
+        {
+            yield return StreamEvents.Error(ChannelUsers.Busy.Code, ChannelUsers.Busy.ToErrorText());
+            yield break;
+        }
+
         var (accepted, spent, tokens) = (view.Accepted, view.Spent, 0L);
         var started = time.GetTimestamp();
         string? error = null;
@@ -222,6 +164,7 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, MppSessionVerifie
         finally
         {
             Interlocked.Decrement(ref _running);
+            sessions.Users.Leave(credential.ChannelId);
             await stop.CancelAsync().ConfigureAwait(false);
             failed = await pump.ConfigureAwait(false);
         }
@@ -233,20 +176,5 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, MppSessionVerifie
         }
 
         yield return StreamEvents.Receipt(StreamEvents.CreateReceipt(credential, accepted, spent, tokens, time.GetUtcNow()));
-    }
-
-    // Ignores the request's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<Reply<IPayeeChannelReply>> AskChannelAsync(IPayeeChannelMessage message)
-    {
-        try
-        {
-            return Reply<IPayeeChannelReply>.FromMessage(
-                await registry.Get<ActorKeys.PayeeChannels>().Ask<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false)
-            );
-        }
-        catch (AskTimeoutException)
-        {
-            return new Refusal(ErrorCodes.Timeout, "The payment channel did not respond in time. Retry with the same payment credential.");
-        }
     }
 }

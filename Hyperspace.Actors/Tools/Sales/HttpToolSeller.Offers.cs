@@ -25,10 +25,9 @@ internal sealed partial class HttpToolSeller
     // A client takes the first option that it supports. upto is last, because only that scheme needs an approval on chain.
     private async Task<ChargeChallenge> CreateChallengeAsync(ChargeRoute route, string error, CancellationToken cancellationToken)
     {
-        var (challenge, settlers) = (verifier.CreateChallenge(route, error), upto.GetAsync(route.Price.Currency));
+        var (challenge, uptoOffers) = (charges.Verifier.CreateChallenge(route, error), charges.GetUptoOffersAsync(route));
         var batchOffers = route.IsMetered ? [] : await batch.GetOffersAsync(route.Price, cancellationToken).ConfigureAwait(false);
-        var uptoOffers = (await settlers.ConfigureAwait(false)).Select(offer => verifier.CreateUptoOffer(route, offer.Chain, offer.Settler));
-        return challenge with { X402 = challenge.X402 with { OtherAccepts = [.. batchOffers, .. uptoOffers] } };
+        return challenge with { X402 = challenge.X402 with { OtherAccepts = [.. batchOffers, .. await uptoOffers.ConfigureAwait(false)] } };
     }
 
     /// <summary>Serves an MPP session request, and adds the <c>upto</c> options to a 402 response.</summary>
@@ -47,23 +46,13 @@ internal sealed partial class HttpToolSeller
     }
 
     /// <summary>Checks a Permit2 authorization against the chain. Returns the response that rejects it, or null.</summary>
-    private async Task<SaleResponse?> CheckPermitAsync(ChargeAuthorization authorization, ChargeRoute route, CancellationToken cancellationToken)
-    {
-        try
+    private async Task<SaleResponse?> CheckPermitAsync(ChargeAuthorization authorization, ChargeRoute route, CancellationToken cancellationToken) =>
+        await charges.CheckPermitAsync(authorization).ConfigureAwait(false) switch
         {
-            var charges = await AskChargesAsync(new ChargeCommands.Get(authorization.PayerKey)).ConfigureAwait(false);
-            return charges.Value is not ChargeView view ? SaleResponses.Refused(charges.Refusal!)
-                : await upto.CheckAsync(authorization, view.Unsettled.MicroUnits).ConfigureAwait(false) is { } problem
-                    ? await RequirePaymentAsync(route, problem, cancellationToken).ConfigureAwait(false)
-                : null;
-        }
-        catch (IOException)
-        {
-            return SaleResponses.Refused(
-                new Refusal(ErrorCodes.PeerUnreachable, "Could not check the permit because the chain is unreachable. Nothing was charged. Try again.")
-            );
-        }
-    }
+            ({ } problem, _) => await RequirePaymentAsync(route, problem, cancellationToken).ConfigureAwait(false),
+            (_, { } refusal) => SaleResponses.Refused(refusal),
+            _ => null,
+        };
 
     private async Task<SaleResponse> RequirePaymentAsync(ChargeRoute route, PaymentProblem problem, CancellationToken cancellationToken)
     {

@@ -1,9 +1,5 @@
 using System.Data.Common;
 using System.Security.Cryptography;
-using Akka.Actor;
-using Akka.Hosting;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Tools.Common;
@@ -24,12 +20,9 @@ namespace Hyperspace.Actors.Tools.Sales;
 internal sealed partial class HttpToolSeller(
     InboundToolCalls calls,
     ToolCatalog catalog,
-    ChargeVerifier verifier,
+    HttpCharges charges,
     HttpStreamSeller sessions,
     HttpBatchSeller batch,
-    UptoOffers upto,
-    PayerBalanceCache funds,
-    IReadOnlyActorRegistry registry,
     ToolResultCache results,
     InFlightToolRuns runs,
     UnsentResponseLimiter responseBudget,
@@ -38,9 +31,6 @@ internal sealed partial class HttpToolSeller(
 {
     /// <summary>The URL path prefix under which tools are sold.</summary>
     public const string PathPrefix = "/pay/";
-
-    private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan SettlementMargin = TimeSpan.FromMinutes(1);
 
     public async Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
@@ -88,7 +78,7 @@ internal sealed partial class HttpToolSeller(
         }
 
         var definition = tool.Definition;
-        if (definition.Price.IsZero || !verifier.Accepts(definition.Price.Currency))
+        if (definition.Price.IsZero || !charges.Verifier.Accepts(definition.Price.Currency))
         {
             return SaleResponses.Refused(
                 new Refusal(ErrorCodes.ToolNotFound, $"'{definition.Name}' is not sold over HTTP. Call it from a Hyperspace peer instead.")
@@ -143,20 +133,15 @@ internal sealed partial class HttpToolSeller(
             return errorResponse;
         }
 
-        return await AcceptChargeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
+        return await charges.AcceptAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
         {
             { Value.WasRefunded: true } when results.Find(call, fingerprint).Outcome is null => await ChallengeAsync(
                 PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. To pay again, answer a new payment challenge."),
                 SaleResponses.CreateRefundHeader(charge)
             ),
             { Value: { } accepted } => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
-            { Refusal: { Code: ErrorCodes.PaymentInsufficient } refusal } => await ChallengeAsync(PaymentProblem.Insufficient(refusal.Message)),
-            { Refusal: { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal } => await ChallengeAsync(
-                PaymentProblem.NotVerified(refusal.Message)
-            ),
-            { Refusal: { Code: ErrorCodes.Conflict } refusal } when request.IdempotencyKeys.Count == 0 => await ChallengeAsync(
-                PaymentProblem.NotVerified(refusal.Message)
-            ),
+            { Refusal: { Code: ErrorCodes.Conflict } refusal } when request.IdempotencyKeys.Count > 0 => SaleResponses.Refused(refusal),
+            { Refusal: { } refusal } when HttpCharges.ToProblem(refusal) is { } unpaid => await ChallengeAsync(unpaid),
             var refused => SaleResponses.Refused(refused.Refusal!),
         };
 
@@ -191,9 +176,9 @@ internal sealed partial class HttpToolSeller(
                     $"'{route.Path}' costs {(route.IsMetered ? "up to " : "")}{route.Price}. To pay, answer one of the payment challenges in this response."
                 )
             ),
-            ([var credential], [], []) => verifier.VerifyMpp(credential, route),
-            ([], [var payment], []) => verifier.VerifyX402(payment, route),
-            ([], [], [var payment]) => verifier.VerifyX402Version1(payment, route),
+            ([var credential], [], []) => charges.Verifier.VerifyMpp(credential, route),
+            ([], [var payment], []) => charges.Verifier.VerifyX402(payment, route),
+            ([], [], [var payment]) => charges.Verifier.VerifyX402Version1(payment, route),
             _ => (
                 null,
                 PaymentProblem.Malformed(
@@ -202,35 +187,6 @@ internal sealed partial class HttpToolSeller(
                 )
             ),
         };
-    }
-
-    // Ignores the request's cancellation: the payment may already be persisted, so its outcome must be awaited.
-    private async Task<Reply<ChargeAccepted>> AcceptChargeAsync(VerifiedCharge charge, string tool, string fingerprint, string? idempotencyKey)
-    {
-        var authorization = charge.Authorization;
-        try
-        {
-            var balance = await funds.GetBalanceAsync(authorization.ChainId, authorization.Value.Currency, authorization.From).ConfigureAwait(false);
-
-            // An x402 payment is fully visible on chain, but the challenge in an MPP credential is not.
-            var accept = new ChargeCommands.Accept(authorization.PayerKey, authorization, fingerprint, idempotencyKey, balance)
-            {
-                IsSecret = charge.Protocol == PaymentProtocol.Mpp,
-                Tool = tool,
-            };
-            return Reply<ChargeAccepted>.FromMessage(await registry.Get<ActorKeys.Charges>().Ask<object>(accept, AcceptTimeout).ConfigureAwait(false));
-        }
-        catch (IOException)
-        {
-            return new Refusal(
-                ErrorCodes.PeerUnreachable,
-                "Could not check the payer's balance because the blockchain is unreachable. Nothing was charged. Try again."
-            );
-        }
-        catch (AskTimeoutException)
-        {
-            return new Refusal(ErrorCodes.PaymentPending, "The payment's outcome is not known yet. Retry with the same credential. Do not sign a new one.");
-        }
     }
 
     private async Task<SaleResponse> RunAsync(
@@ -278,13 +234,12 @@ internal sealed partial class HttpToolSeller(
                         {
                             PayerWasNotified = true,
                         };
-                    var payer = new PayerId($"eip155:{charge.Authorization.ChainId}:{charge.Authorization.From}");
-                    return calls.ReportServed(tool, payer, cost, finished);
+                    return calls.ReportServed(tool, HttpCharges.GetPayerId(charge.Authorization), cost, finished);
                 },
                 finished =>
                 {
                     ChargeFaults.Hit(ChargeFaults.Ran);
-                    _ = PersistOutcomeAsync(completion!);
+                    _ = charges.PersistOutcomeAsync(completion!);
                 },
                 cancellationToken
             )
@@ -311,11 +266,8 @@ internal sealed partial class HttpToolSeller(
         CancellationToken limit
     )
     {
-        var remainingSeconds = (long)authorization.ValidBefore - time.GetUtcNow().ToUnixTimeSeconds() - (long)SettlementMargin.TotalSeconds;
-        using var end = new CancellationTokenSource(
-            remainingSeconds < ToolLimits.MaxRunDuration.TotalSeconds ? TimeSpan.FromSeconds(Math.Max(remainingSeconds, 1)) : Timeout.InfiniteTimeSpan,
-            time
-        );
+        var timeLeft = charges.GetTimeLeft(authorization, ToolLimits.MaxRunDuration);
+        using var end = new CancellationTokenSource(timeLeft < ToolLimits.MaxRunDuration ? timeLeft : Timeout.InfiniteTimeSpan, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit, end.Token);
         try
         {

@@ -12,7 +12,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>Creates the HTTP responses of <see cref="HttpToolSeller"/>.</summary>
+/// <summary>Creates the HTTP responses of sales.</summary>
 internal static class SaleResponses
 {
     private const string Json = "application/json";
@@ -107,6 +107,10 @@ internal static class SaleResponses
         };
         return new SaleResponse(200, [("Cache-Control", "private"), receipt], Json, body);
     }
+
+    /// <summary>Creates the response to a session credential that requests no content.</summary>
+    public static SaleResponse Receipt(MppReceipt receipt) =>
+        new(200, [("Cache-Control", "private"), (MppReceipt.Header, receipt.ToHeader())], Json, Bytes(receipt.ToJson()));
 
     /// <summary>Creates the response for a call that failed and was not charged.</summary>
     public static SaleResponse NotCharged(byte[] body, ToolOutcome outcome, VerifiedCharge charge) =>

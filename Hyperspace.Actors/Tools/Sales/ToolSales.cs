@@ -1,6 +1,11 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Micropayments.Charge;
+using Hyperspace.Actors.Micropayments.Sessions;
 
 namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>The ways in which HTTP clients can pay for usage.</summary>
+internal sealed record HttpPayments(HttpCharges Charges, HttpSessions Sessions);
 
 /// <summary>
 /// Sells this peer's priced tools to HTTP clients. Tools are sold only if <c>PeerOptions.Pay</c> is set, and only after the tool subsystem has started.
@@ -9,6 +14,9 @@ namespace Hyperspace.Actors.Tools.Sales;
 public sealed class ToolSales(IHttpTrafficLog? traffic = null)
 {
     private volatile HttpToolSeller? _seller;
+
+    /// <summary>The payment methods, which the sales of models share. Null until the tool subsystem has started.</summary>
+    internal HttpPayments? Payments { get; set; }
 
     /// <summary>
     /// Serves an HTTP request that includes a payment. If the request has no payment, responds with the price. Canceling this method only stops the wait for

@@ -156,10 +156,16 @@ internal sealed class PayShop : IAsyncDisposable
             new HttpToolSeller(
                 calls,
                 catalog,
-                new ChargeVerifier(options.Pay!, Chain, PayTo, key, TimeProvider.System, RandomNumberGenerator.GetBytes),
+                new HttpCharges(
+                    new ChargeVerifier(options.Pay!, Chain, PayTo, key, TimeProvider.System, RandomNumberGenerator.GetBytes),
+                    new UptoOffers(Chain, Chain, PayTo, NoLogger.Instance, TimeProvider.System),
+                    funds,
+                    registry,
+                    TimeProvider.System
+                ),
                 new HttpStreamSeller(
                     calls,
-                    new MppSessionVerifier(options.Pay!, options.Chains, PayTo, key, RandomNumberGenerator.GetBytes),
+                    new HttpSessions(new MppSessionVerifier(options.Pay!, options.Chains, PayTo, key, RandomNumberGenerator.GetBytes), registry),
                     registry,
                     TimeProvider.System
                 ),
@@ -176,9 +182,6 @@ internal sealed class PayShop : IAsyncDisposable
                     NoLogger.Instance,
                     TimeProvider.System
                 ),
-                new UptoOffers(Chain, Chain, PayTo, NoLogger.Instance, TimeProvider.System),
-                funds,
-                registry,
                 outcomes,
                 runs,
                 budget,
