@@ -30,6 +30,7 @@ using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -63,7 +64,7 @@ public static class PeerExtensions
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
         {
-            services.AddSingleton(_ => new TextEmbedder(model));
+            services.AddSingleton(s => new TextEmbedder(model, s.GetRequiredService<IInference>));
         }
 
         services.AddMemoryRecords();

@@ -12,7 +12,10 @@ public enum ModelWire
     Ollama,
 }
 
-/// <summary>A text embedding model: a <see cref="ModelEndpoint"/> or an <see cref="OnnxModel"/>.</summary>
+/// <summary>A chat model: a <see cref="ModelEndpoint"/> or a <see cref="MeshModel"/>.</summary>
+public interface IChatModel;
+
+/// <summary>A text embedding model: a <see cref="ModelEndpoint"/>, a <see cref="MeshModel"/> or an <see cref="OnnxModel"/>.</summary>
 public interface IEmbeddingModel
 {
     /// <summary>
@@ -50,13 +53,21 @@ public sealed record OnnxModel(string Folder) : IEmbeddingModel
 /// <param name="Url">The base URL of the endpoint.</param>
 /// <param name="Model">The name of the model at the endpoint.</param>
 /// <param name="ApiKey">The API key to send as a bearer token, or null to send none. The key is never logged.</param>
-public sealed record ModelEndpoint(ModelWire Api, Uri Url, string Model, string? ApiKey) : IEmbeddingModel
+public sealed record ModelEndpoint(ModelWire Api, Uri Url, string Model, string? ApiKey) : IChatModel, IEmbeddingModel
 {
     /// <inheritdoc/>
     public string GetVectorSpaceName() => Model;
 
     /// <inheritdoc/>
     public override string ToString() => $"{Model} at {Url.GetOrigin()} ({Api})";
+}
+
+/// <summary>A model that this peer or another peer sells.</summary>
+/// <param name="Name">The model's name. A chat model can be <c>auto</c>.</param>
+public sealed record MeshModel(string Name) : IChatModel, IEmbeddingModel
+{
+    /// <inheritdoc/>
+    public string GetVectorSpaceName() => $"mesh {Name}";
 }
 
 /// <summary>Limits on the runs that a peer stores on disk. Local runs have separate limits, so runs from other peers never evict them.</summary>
@@ -92,10 +103,10 @@ public sealed record ExperienceLimits
 public sealed record LearningOptions
 {
     /// <summary>The model that draws lessons from finished runs. If null, lessons come only from comparing successful runs with failed runs.</summary>
-    public ModelEndpoint? Reflector { get; init; }
+    public IChatModel? Reflector { get; init; }
 
     /// <summary>The model that plans tasks on request, or null if callers must supply the plan.</summary>
-    public ModelEndpoint? Planner { get; init; }
+    public IChatModel? Planner { get; init; }
 
     /// <summary>
     /// The model that computes embeddings for searching tools, other capabilities and notes. If null, searches match only words and character n-grams.

@@ -18,6 +18,7 @@ using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -82,7 +83,7 @@ public static class LearningExtensions
                         trajectories,
                         options.Learning,
                         new ContrastReflector(),
-                        CreateRunReflector(options.Learning, trajectories.Time, system),
+                        CreateRunReflector(options.Learning, trajectories.Time, system, resolver.GetService<IInference>),
                         workingSets,
                         trust,
                         ranker
@@ -139,14 +140,14 @@ public static class LearningExtensions
             resolver.GetService<PeerOptions>().Share
         );
 
-    private static ChatReflector? CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system)
+    private static ChatReflector? CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system, Func<IInference> getInference)
     {
-        if (options.Reflector is not { } endpoint)
+        if (options.Reflector is not { } model)
         {
             return null;
         }
 
-        var reflector = new ChatReflector(ModelClients.CreateChatClient(endpoint), time);
+        var reflector = new ChatReflector(ModelClients.CreateChatClient(model, getInference), time);
         system.CloseAfterTermination(reflector.Dispose);
         return reflector;
     }

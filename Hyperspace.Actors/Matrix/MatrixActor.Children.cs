@@ -20,7 +20,7 @@ internal sealed partial class MatrixActor
                 )
             )
         );
-        Receive<EmbedderActor.GetBatch>(_ => Sender.Tell(new EmbedderActor.Batch(_embeddings!.NextBatch(), _embeddings.Progress)));
+        Receive<EmbedderActor.GetBatch>(_ => Sender.Tell(new EmbedderActor.Batch(_embeddings!.NextBatch(_services.Embedder!.IsOnMesh), _embeddings.Progress)));
         Receive<EmbedderActor.BatchEmbedded>(embedded =>
         {
             _embeddings!.PutBatch(embedded.Capabilities, embedded.Vectors);

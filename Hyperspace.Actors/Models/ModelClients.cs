@@ -1,6 +1,7 @@
 using System.ClientModel;
 using System.ClientModel.Primitives;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
 using OllamaSharp;
 using OpenAI;
@@ -14,6 +15,10 @@ internal static class ModelClients
 {
     // The OpenAI package requires a key. The HTTP handler replaces this placeholder with the real key or removes it.
     private const string PlaceholderKey = "none";
+
+    /// <summary>Creates a chat client for a model. <paramref name="getInference"/> is called only for requests to a mesh model.</summary>
+    public static IChatClient CreateChatClient(IChatModel model, Func<IInference> getInference) =>
+        model is MeshModel mesh ? new MeshModelClient(mesh.Name, getInference) : CreateChatClient((ModelEndpoint)model);
 
     /// <summary>Creates a chat client for a model endpoint.</summary>
     public static IChatClient CreateChatClient(ModelEndpoint endpoint) =>

@@ -15,6 +15,7 @@ using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Actors.Tasks.Workers;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -66,7 +67,7 @@ public static class TasksExtensions
                     var (tasks, list) = (registry.Get<TaskActorKeys.TaskRegion>(), registry.Get<TaskActorKeys.TaskLists>());
                     var services = new TaskServices(registry, resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>());
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
-                        ? new ModelPlanner(ModelClients.CreateChatClient(model), services)
+                        ? new ModelPlanner(ModelClients.CreateChatClient(model, resolver.GetService<IInference>), services)
                         : null;
                     registry.Register<ActorKeys.Tasks>(system.ActorOf(ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks"));
                     registry.Register<ActorKeys.Workers>(

@@ -1,3 +1,5 @@
+using Hyperspace.Contracts.Circles;
+
 namespace Hyperspace.Contracts.Inference;
 
 /// <summary>Runs model requests on this peer's own backends or on other peers', and pays for them. Failures are returned, not thrown.</summary>
@@ -29,6 +31,9 @@ public sealed record InferenceOptions
 
     /// <summary>The peer ID of the only seller that may serve the request, or null to route it.</summary>
     public string? Seller { get; init; }
+
+    /// <summary>The audience of the request's text. Only its members may serve the request. The default, public, excludes no seller.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
 }
 
 /// <summary>One seller's offer of a model.</summary>

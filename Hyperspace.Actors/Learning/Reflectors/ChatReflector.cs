@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Models;
+using Hyperspace.Contracts.Circles;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
@@ -64,7 +65,7 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
             string response;
             try
             {
-                response = await GetResponseAsync(messages, cancellationToken).ConfigureAwait(false);
+                response = await GetResponseAsync(messages, finished.Run.Audience, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (last is not null && !cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
             {
@@ -90,11 +91,11 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
         return last!;
     }
 
-    private async Task<string> GetResponseAsync(List<ChatMessage> messages, CancellationToken cancellationToken)
+    private async Task<string> GetResponseAsync(List<ChatMessage> messages, Audience audience, CancellationToken cancellationToken)
     {
         using var timeoutSource = new CancellationTokenSource(_timeout, _time);
         using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
-        var options = new ChatOptions
+        var options = new AudienceChatOptions(audience)
         {
             Temperature = 0,
             MaxOutputTokens = MaxOutputTokens,

@@ -55,8 +55,12 @@ internal sealed class CapabilityEmbeddings
     public (int Done, int Total) Progress => (_ranker.Count, _index.Count);
 
     /// <summary>Returns the capabilities to embed next, or an empty list if every capability has a vector.</summary>
-    public IReadOnlyList<Capability> NextBatch() =>
-        [.. _queue.NextBatch(_index.Ids.Where(id => !_ranker.Contains(id))).Select(_index.Find).OfType<Capability>()];
+    /// <param name="isOnMesh">Whether other peers may run the model. If so, private capabilities are skipped, and a batch has a single audience.</param>
+    public IReadOnlyList<Capability> NextBatch(bool isOnMesh)
+    {
+        var ids = _queue.NextBatch(_index.Ids.Where(id => !_ranker.Contains(id) && !(isOnMesh && _index.GetAudience(id).IsPrivate)));
+        return [.. ids.Where(id => !isOnMesh || _index.GetAudience(id) == _index.GetAudience(ids[0])).Select(_index.Find).OfType<Capability>()];
+    }
 
     /// <summary>Stores the vectors of a batch. Capabilities that were removed or changed in the meantime are skipped.</summary>
     /// <param name="batch">The capabilities in the batch.</param>

@@ -92,7 +92,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _work ??= _begin("Embedding tool and agent descriptions");
         _work.Report(batch.Progress.Done, batch.Progress.Total);
         _model
-            .EmbedAsync([.. batch.Capabilities.Select(CapabilityEmbeddings.GetEmbeddingText)], BatchTimeout)
+            .EmbedAsync([.. batch.Capabilities.Select(CapabilityEmbeddings.GetEmbeddingText)], BatchTimeout, batch.Capabilities[0].Audience)
             .PipeTo(
                 Self,
                 success: vectors => new BatchEnded(batch.Capabilities, vectors, null),

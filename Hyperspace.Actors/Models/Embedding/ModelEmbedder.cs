@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Models.Embedding;
@@ -32,11 +33,12 @@ internal static class ModelEmbedder
     /// <summary>
     /// Creates an embedding generator for a model. Check the model with <see cref="CanRun"/> first. The generator does not retry failed requests.
     /// </summary>
-    public static IEmbeddingGenerator<string, Embedding<float>> Create(IEmbeddingModel model) =>
+    public static IEmbeddingGenerator<string, Embedding<float>> Create(IEmbeddingModel model, Func<IInference>? getInference) =>
         model switch
         {
             OnnxModel onnx => new OnnxEmbedder(onnx),
             ModelEndpoint endpoint => ModelClients.CreateEmbeddingGenerator(endpoint, MaxResponseBytes),
+            MeshModel mesh when getInference is not null => new MeshModelClient(mesh.Name, getInference),
             _ => throw new ArgumentException($"Unsupported embedding model type: {model.GetType().Name}.", nameof(model)),
         };
 }

@@ -1,5 +1,7 @@
 using System.Numerics.Tensors;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Models.Embedding;
@@ -11,10 +13,11 @@ internal sealed class TextEmbedder : IDisposable
     private readonly IEmbeddingGenerator<string, Embedding<float>>? _generator;
 
     /// <param name="model">The embedding model to use.</param>
-    public TextEmbedder(IEmbeddingModel model)
+    /// <param name="getInference">A function that resolves the service that runs a mesh model. Other models do not need it.</param>
+    public TextEmbedder(IEmbeddingModel model, Func<IInference>? getInference = null)
     {
         _model = model;
-        _generator = ModelEmbedder.CanRun(model, out var reason) ? ModelEmbedder.Create(model) : null;
+        _generator = ModelEmbedder.CanRun(model, out var reason) ? ModelEmbedder.Create(model, getInference) : null;
         UnavailableReason = reason;
     }
 
@@ -26,6 +29,9 @@ internal sealed class TextEmbedder : IDisposable
 
     /// <summary>Whether the model runs on this machine, so that texts never leave the machine.</summary>
     public bool IsLocal => _model is OnnxModel or ModelEndpoint { Url.IsLoopback: true };
+
+    /// <summary>Whether other peers may run the model, so that the audience of each text applies.</summary>
+    public bool IsOnMesh => _model is MeshModel;
 
     /// <summary>Scales a vector to unit length. Returns null if the vector is empty, zero, not finite, or has too many dimensions.</summary>
     public static float[]? Normalize(ReadOnlySpan<float> vector)
@@ -44,12 +50,14 @@ internal sealed class TextEmbedder : IDisposable
     /// <summary>Returns the unit-length embedding of each text, in input order. An entry is null if the model returned no valid vector for that text.</summary>
     /// <param name="texts">At most <see cref="ModelEmbedder.MaxBatchSize"/> texts, each truncated with <see cref="ModelEmbedder.Truncate"/>.</param>
     /// <param name="timeout">The maximum time to wait for the model.</param>
+    /// <param name="audience">The audience of the texts, which limits the sellers of a mesh model, or null if the texts have none.</param>
     /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.DescribeFailure"/> returns the reason.</exception>
-    public async Task<IReadOnlyList<float[]?>> EmbedAsync(IReadOnlyList<string> texts, TimeSpan timeout)
+    public async Task<IReadOnlyList<float[]?>> EmbedAsync(IReadOnlyList<string> texts, TimeSpan timeout, Audience? audience = null)
     {
         var generator = _generator ?? throw new ModelResponseException(UnavailableReason);
         using var timeoutSource = new CancellationTokenSource(timeout);
-        var embeddings = await generator.GenerateAsync(texts, cancellationToken: timeoutSource.Token).ConfigureAwait(false);
+        var options = new AudienceEmbeddingOptions(audience ?? Audience.Public);
+        var embeddings = await generator.GenerateAsync(texts, options, timeoutSource.Token).ConfigureAwait(false);
         return embeddings.Count == texts.Count ? [.. embeddings.Select(m => Normalize(m.Vector.Span))] : [.. texts.Select(_ => (float[]?)null)];
     }
 

@@ -2,8 +2,10 @@ using System.Text;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -45,6 +47,15 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
 
         // A stranger's description could instruct the model.
         var trusted = found.Value.Tools.Where(worker => services.Directory.IsTrusted(worker.PeerId)).ToList();
+        var audience = Audience.Public;
+        if (model is MeshModelClient)
+        {
+            // Another peer reads the prompt, so it may describe the workers of only one circle, and then only a member may read it.
+            var circle = services.Directory.GetDefaultAudience();
+            trusted.RemoveAll(worker => worker.Definition.Audience is { IsPublic: false } limited && (limited.IsPrivate || limited != circle));
+            audience = trusted.Exists(worker => !worker.Definition.Audience.IsPublic) ? circle : audience;
+        }
+
         var messages = new List<ChatMessage>
         {
             new(ChatRole.System, Instructions),
@@ -59,7 +70,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
             string planJson;
             try
             {
-                planJson = await RequestPlanAsync(messages).ConfigureAwait(false);
+                planJson = await RequestPlanAsync(messages, audience).ConfigureAwait(false);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -111,10 +122,10 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
         return text.ToString();
     }
 
-    private async Task<string> RequestPlanAsync(List<ChatMessage> messages)
+    private async Task<string> RequestPlanAsync(List<ChatMessage> messages, Audience audience)
     {
         using var timeout = new CancellationTokenSource(AttemptTimeout, services.Time);
-        var options = new ChatOptions
+        var options = new AudienceChatOptions(audience)
         {
             Temperature = 0,
             MaxOutputTokens = MaxOutputTokens,

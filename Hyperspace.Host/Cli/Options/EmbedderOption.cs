@@ -1,10 +1,11 @@
 using System.CommandLine;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The <c>start</c> option that selects the embedding model: either an HTTP endpoint or an ONNX model in a local folder.</summary>
+/// <summary>The <c>start</c> option that selects the embedding model: a mesh model, an HTTP endpoint or an ONNX model in a local folder.</summary>
 internal sealed class EmbedderOption
 {
     private const string OnnxSyntax = "onnx=FOLDER (a folder with " + OnnxModel.ModelFile + " and " + OnnxModel.VocabularyFile + ")";
@@ -14,7 +15,7 @@ internal sealed class EmbedderOption
         new("--embedder")
         {
             Description =
-                $"The embedding model for searching capabilities and notes: openai=http://127.0.0.1:8000/v1,model=NAME, "
+                $"The embedding model for searching capabilities and notes: mesh=NAME, openai=http://127.0.0.1:8000/v1,model=NAME, "
                 + $"ollama=http://127.0.0.1:11434,model=NAME or {OnnxSyntax}. Set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key, and "
                 + $"HYPERSPACE_ONNXRUNTIME to the ONNX Runtime library's path if it is not found (default: none, search uses words and character "
                 + $"n-grams). [env: HYPERSPACE_EMBEDDER]",
@@ -33,7 +34,13 @@ internal sealed class EmbedderOption
         const string Prefix = "onnx=";
         if (!text.TrimStart().StartsWith(Prefix, StringComparison.OrdinalIgnoreCase))
         {
-            var endpoint = ModelEndpointOption.Parse(text, key, out error);
+            var endpoint = (IEmbeddingModel?)ModelEndpointOption.ParseModel(text, key, out error);
+            if (endpoint is MeshModel { Name: ModelOffer.Auto })
+            {
+                error = "mesh=auto is invalid for embeddings, because the vectors of different models cannot be compared. Use mesh=NAME.";
+                return null;
+            }
+
             error += endpoint is null ? $" For a local model, use {OnnxSyntax}." : "";
             return endpoint;
         }

@@ -1,0 +1,18 @@
+using Hyperspace.Contracts.Circles;
+using Microsoft.Extensions.AI;
+
+namespace Hyperspace.Actors.Models;
+
+/// <summary>Chat options that carry the audience of the prompt. Only sellers in the audience receive it. An HTTP endpoint ignores the audience.</summary>
+internal sealed class AudienceChatOptions(Audience audience) : ChatOptions
+{
+    /// <summary>The peers that may read the prompt.</summary>
+    public Audience Audience => audience;
+}
+
+/// <summary>Embedding options that carry the audience of the texts. Only sellers in the audience receive them. Other models ignore the audience.</summary>
+internal sealed class AudienceEmbeddingOptions(Audience audience) : EmbeddingGenerationOptions
+{
+    /// <summary>The peers that may read the texts.</summary>
+    public Audience Audience => audience;
+}
