@@ -9,6 +9,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Micropayments;
@@ -74,7 +75,7 @@ public static class PeerExtensions
         services.AddTrust();
         services.AddSingleton(Ratings.IndexKind);
         services.AddSingleton(SettlementRecords.IndexKind);
-        services.AddSingleton(MatrixRecords.Kind);
+        services.AddSingleton(MatrixRecords.Kind).AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
         foreach (var kind in TaskTypeRecords.Kinds)
         {
             services.AddSingleton(kind);

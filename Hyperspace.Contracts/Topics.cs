@@ -206,6 +206,9 @@ public static class RpcMethods
     /// <summary>Searches a replica's notes. Unary: <c>MemoryRecallRequest</c> → <c>MemoryRecallReply</c>.</summary>
     public const string MemoryRecall = "memory.recall";
 
+    /// <summary>Searches a circle member's capability index. Unary: <c>MatrixSearchRequest</c> → <c>MatrixSearchReply</c>.</summary>
+    public const string MatrixSearch = "matrix.search";
+
     /// <summary>Bids on an offered task. Unary: <c>TaskBid</c> → empty.</summary>
     public const string TaskBid = "task.bid";
 

@@ -56,6 +56,9 @@ public interface IPeerDirectory
     /// <param name="peerId">The worker's peer ID.</param>
     /// <param name="folder">The absolute path of the agent's working directory, or null for the peer-wide default.</param>
     bool IsDefaultWorker(string peerId, string? folder);
+
+    /// <summary>Returns whether the user has set a folder, or its nearest parent with a setting, to private.</summary>
+    bool IsPrivateFolder(string? folder) => false;
 }
 
 /// <summary>Access checks that are based on an <see cref="IPeerDirectory"/>.</summary>

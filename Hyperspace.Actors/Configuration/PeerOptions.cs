@@ -219,6 +219,9 @@ public sealed record PeerOptions
     /// <summary>The options for learning from local runs and from other peers' runs.</summary>
     public LearningOptions Learning { get; init; } = new();
 
+    /// <summary>The fallbacks of capability searches.</summary>
+    public MatrixOptions Matrix { get; init; } = new();
+
     /// <summary>The options for deleting old records.</summary>
     public RetentionOptions Retention { get; init; } = new();
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts.Matrix;
@@ -43,6 +44,22 @@ internal sealed partial class MatrixActor
     // Votes and runs do not wait for the model. They use the cached vector if the query was searched earlier.
     private IReadOnlyList<Scored> GetEmbeddingHits(string query) => _embeddings?.Rank(query) ?? [];
 
+    // The member entrusted its query to this peer, but not to a model on another machine.
+    private void OnSearchForPeer(MatrixMessages.SearchForPeer request)
+    {
+        if (_services.Embedder is { IsLocal: true })
+        {
+            ReplyWithEmbedding(request.Search.Query, request);
+        }
+        else
+        {
+            ReplyToPeer(request, [], Sender);
+        }
+    }
+
+    private void ReplyToPeer(MatrixMessages.SearchForPeer request, IReadOnlyList<Scored> embedded, IActorRef replyTo) =>
+        replyTo.Tell(new MatrixHits(_state.SearchForPeer(request.Search, audience => _services.Directory.IsInAudience(request.PeerId, audience), embedded)));
+
     private void ReplyWithEmbedding(string query, object request)
     {
         if (_embeddings?.NeedsQueryVector(query) == true)
@@ -64,6 +81,9 @@ internal sealed partial class MatrixActor
                 var hits = _state.Search(search.Query, search.Types, limit, GetEmbeddingHits(search.Query));
                 replyTo.Tell(new MatrixHits([.. hits.Take(search.Limit)]));
                 FetchCandidates(hits.Select(hit => hit.Capability.Id));
+                break;
+            case MatrixMessages.SearchForPeer forPeer:
+                ReplyToPeer(forPeer, GetEmbeddingHits(forPeer.Search.Query), replyTo);
                 break;
             case MatrixMessages.Score score:
                 var scores = _state.Score(score.Query, GetEmbeddingHits(score.Query));

@@ -104,6 +104,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
                 ReplyWithEmbedding(search.Query, search);
             }
         });
+        Receive<MatrixMessages.SearchForPeer>(OnSearchForPeer);
         Receive<MatrixMessages.Score>(score => ReplyWithEmbedding(score.Query, score));
         Receive<MatrixMessages.GetDigest>(_ => Sender.Tell(new MatrixMessages.Digest(SHA256.HashData(_state.Model.ToCanonicalBytes()))));
         Receive<MatrixCommands.Feedback>(OnFeedback);

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Libp2p;
@@ -18,8 +19,8 @@ public static class MatrixExtensions
     /// <summary>
     /// Registers the actor that searches and ranks tools, under <see cref="ActorKeys.Matrix"/>. Requires the <see cref="PeerOptions"/>,
     /// <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IIndex"/>,
-    /// <see cref="ITrafficBudget"/>, <see cref="IPeerDirectory"/> and <see cref="ICircleRecords"/> services. <c>ITrust</c> and <c>TextEmbedder</c> are
-    /// optional. The caller must also register <see cref="MatrixRecords.Kind"/>.
+    /// <see cref="ITrafficBudget"/>, <see cref="IPeerDirectory"/> and <see cref="ICircleRecords"/> services. <c>ITrust</c>, <c>TextEmbedder</c> and
+    /// <c>PeerSearch</c> are optional. The caller must also register <see cref="MatrixRecords.Kind"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMatrix(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -48,6 +49,7 @@ public static class MatrixExtensions
                     "matrix"
                 );
                 registry.Register<ActorKeys.Matrix>(matrix);
+                resolver.GetService<PeerSearch>()?.Serve(matrix);
             }
         );
 }

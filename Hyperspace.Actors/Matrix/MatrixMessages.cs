@@ -14,6 +14,9 @@ internal static class MatrixMessages
     /// <summary>A message that fetches other authors' sums for known public capabilities, unless they were fetched recently. No reply is sent.</summary>
     public sealed record Fetch(IReadOnlyList<string> Capabilities);
 
+    /// <summary>Requests a valid search for a circle member, among the capabilities that it may see. The reply is <see cref="MatrixHits"/>.</summary>
+    public sealed record SearchForPeer(string PeerId, MatrixCommands.Search Search);
+
     /// <summary>Requests the scores of the capabilities that match a query. The reply is <see cref="Scores"/>.</summary>
     public sealed record Score(string Query);
 

@@ -89,6 +89,10 @@ internal sealed class MatrixState : IDisposable
         return _ranker.Search(query, types, limit, Fusion.GetBestMixture(embedded.Count > 0), embedded);
     }
 
+    /// <inheritdoc cref="SearchResultRanker.SearchForPeer"/>
+    public IReadOnlyList<MatrixHit> SearchForPeer(MatrixCommands.Search search, Func<Audience, bool> isVisible, IReadOnlyList<Scored> embedded) =>
+        _ranker.SearchForPeer(search, isVisible, embedded);
+
     /// <summary>Returns the score of every capability that matches a query.</summary>
     public IReadOnlyDictionary<string, MatrixMessages.Match> Score(string query, IReadOnlyList<Scored> embedded)
     {

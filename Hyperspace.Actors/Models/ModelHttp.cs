@@ -17,7 +17,10 @@ internal static class ModelHttp
     /// Creates an HTTP client for a single endpoint. The client does not follow redirects, which could send the key to another host. It throws
     /// <see cref="HttpRequestException"/> if a response exceeds <paramref name="maxResponseBytes"/>. It has no timeout, so each call must set its own.
     /// </summary>
-    public static HttpClient Create(ModelEndpoint endpoint, int maxResponseBytes = MaxResponseBytes)
+    public static HttpClient Create(ModelEndpoint endpoint, int maxResponseBytes = MaxResponseBytes) => Create(endpoint.Url, endpoint.ApiKey, maxResponseBytes);
+
+    /// <inheritdoc cref="Create(ModelEndpoint, int)"/>
+    public static HttpClient Create(Uri url, string? key, int maxResponseBytes)
     {
         var sockets = new SocketsHttpHandler
         {
@@ -27,9 +30,9 @@ internal static class ModelHttp
             MaxResponseHeadersLength = 64,
             AutomaticDecompression = DecompressionMethods.None,
         };
-        return new HttpClient(new EndpointHandler(sockets, endpoint.ApiKey, maxResponseBytes))
+        return new HttpClient(new EndpointHandler(sockets, key, maxResponseBytes))
         {
-            BaseAddress = new Uri(endpoint.Url.AbsoluteUri.TrimEnd('/') + '/'),
+            BaseAddress = new Uri(url.AbsoluteUri.TrimEnd('/') + '/'),
             Timeout = Timeout.InfiniteTimeSpan,
         };
     }

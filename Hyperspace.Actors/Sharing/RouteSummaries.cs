@@ -39,6 +39,7 @@ internal static class RouteSummaries
             RpcMethods.ChannelClose => new(SharedKinds.Payment, "Request to close a channel"),
             RpcMethods.EscrowRelay => new(SharedKinds.Payment, "Signed escrow transactions for the recipient to send"),
             RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),
+            RpcMethods.MatrixSearch => new(SharedKinds.Search, "Queries for tools, skills and agents, as text"),
             RpcMethods.IndexSearch => new(SharedKinds.Search, "Index search by 12-bit prefixes of term hashes"),
             RpcMethods.IndexGet => new(SharedKinds.Search, "Index read by the hash of a peer, public tool or public task type"),
             RpcMethods.TaskHeartbeat => new(SharedKinds.Task, "Heartbeats to the worker of a running step"),

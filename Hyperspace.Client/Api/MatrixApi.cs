@@ -4,17 +4,22 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>
 /// Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for
-/// similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers. The query is not sent.
-/// If nothing fits, waits for the network's index, like tool.discover.
+/// similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers.
+/// If nothing fits, waits for the network's index, like tool.discover. By default, the query is not sent. If still nothing fits, a peer that runs with
+/// --matrix peers sends the query to its circle, and with --matrix api then also to a search API.
 /// </summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Types">The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.</param>
 /// <param name="Limit">The maximum number of results to return.</param>
+/// <param name="LocalOnly">Whether to skip the fallbacks of --matrix.</param>
+/// <param name="Folder">The absolute path of the agent's working directory, which selects the circle. In a private folder, there are no fallbacks.</param>
 [Method("matrix.search"), Repeatable]
 public sealed record MatrixSearch(
     [MaxLength(2048)] string Query,
     [MaxLength(3), MaxItemLength(16)] IReadOnlyList<string>? Types = null,
-    [Range(1, 100)] int Limit = 10
+    [Range(1, 100)] int Limit = 10,
+    bool LocalOnly = false,
+    [MaxLength(4096)] string? Folder = null
 ) : IRequest<IReadOnlyList<Hit>>;
 
 /// <summary>Publishes the description of a skill or agent of this peer, so that other peers can find it.</summary>
@@ -82,6 +87,7 @@ public sealed record JudgedResult([MaxLength(256)] string Id, [MaxLength(2048)] 
 /// <param name="Provider">The ID of the peer that provides the capability.</param>
 /// <param name="Query">The search query, which matrix.feedback requires.</param>
 /// <param name="Trust">The provider's relation to this peer: "own", "circle", "trusted" or "stranger".</param>
+/// <param name="Source">The search that found the capability: "local", "peers" or "api".</param>
 public sealed record Hit(
     string Id,
     string Name,
@@ -92,7 +98,8 @@ public sealed record Hit(
     IReadOnlyList<string> Tags,
     string Provider,
     string Query,
-    string Trust
+    string Trust,
+    string Source
 );
 
 /// <summary>Identifies a skill or agent that was registered or withdrawn.</summary>

@@ -34,6 +34,25 @@ public sealed record MatrixHit(Capability Capability, double Score, string Why)
 {
     /// <summary>The provider's relation to this peer. A stranger's name and description are cleaned and shortened to one line.</summary>
     public PeerRelation Relation { get; init; }
+
+    /// <summary>Whether the capability fits the query. Otherwise it only shares a few words or character sequences with the query.</summary>
+    public bool Fits { get; init; }
+
+    /// <summary>The search that found the capability.</summary>
+    public MatrixSource Source { get; init; }
+}
+
+/// <summary>The places where a search can run, in fallback order.</summary>
+public enum MatrixSource
+{
+    /// <summary>This peer's own index. The query stays on this peer.</summary>
+    Local,
+
+    /// <summary>The indexes of the default circle's members.</summary>
+    Peers,
+
+    /// <summary>A search service that the user configured.</summary>
+    Api,
 }
 
 /// <summary>Commands for the matrix actor, which searches and ranks tools, skills and agents.</summary>

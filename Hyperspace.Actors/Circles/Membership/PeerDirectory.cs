@@ -44,7 +44,10 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     /// <inheritdoc/>
     public bool IsDefaultWorker(string peerId, string? folder) =>
         this.IsInAudience(peerId, GetDefaultAudience(folder))
-        || (_current.Copy.Circles.Trusted.Contains(peerId) && FindFolderSetting(folder) is not { IsPrivate: true });
+        || (_current.Copy.Circles.Trusted.Contains(peerId) && !IsPrivateFolder(folder));
+
+    /// <inheritdoc/>
+    public bool IsPrivateFolder(string? folder) => FindFolderSetting(folder) is { IsPrivate: true };
 
     /// <summary>Replaces the content. Calls must not overlap.</summary>
     public void Update(DirectoryCopy copy)

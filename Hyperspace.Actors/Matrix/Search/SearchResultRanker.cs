@@ -134,9 +134,31 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// Returns the capabilities that best match a query, including their texts. Capabilities that merely share a few character sequences with the query by
     /// coincidence are excluded. The fitting capabilities of trusted providers precede all capabilities of strangers, regardless of their scores.
     /// </summary>
-    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded)
+    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded) =>
+        ToHits(GetCandidates(query, embedded), query, types, limit, mixture, embedded);
+
+    /// <summary>
+    /// Returns the fitting capabilities for another peer's query. Outcomes are ignored, because the ranking would reveal the words of private queries.
+    /// </summary>
+    public IReadOnlyList<MatrixHit> SearchForPeer(MatrixCommands.Search search, Func<Audience, bool> isVisible, IReadOnlyList<Scored> embedded)
     {
-        var candidates = GetCandidates(query, embedded);
+        embedded = Filter(embedded);
+        var candidates = Join(Filter(index.SearchLexical(search.Query)), Filter(index.SearchNGrams(search.Query)), embedded, []);
+        var mixture = Fusion.Initial.GetBestMixture(embedded.Count > 0);
+        return [.. ToHits(candidates, search.Query, search.Types, search.Limit, mixture, embedded).Where(hit => hit.Fits)];
+
+        IReadOnlyList<Scored> Filter(IReadOnlyList<Scored> scored) => [.. scored.Where(hit => isVisible(index.GetAudience(hit.Capability)))];
+    }
+
+    private List<MatrixHit> ToHits(
+        IReadOnlyList<RankerScores> candidates,
+        string query,
+        IReadOnlyList<string> types,
+        int limit,
+        Mixture mixture,
+        IReadOnlyList<Scored> embedded
+    )
+    {
         var ordered = Order(candidates, mixture);
         var (maxScore, baseline) = (GetMaxScore(ordered, mixture), GetSimilarityBaseline(embedded));
         var words = new QueryRelevance(query);
@@ -163,7 +185,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             if (fits || (score > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0)))
             {
                 var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores, mixture));
-                (!isStranger && (fits || others.Count == 0) ? first : others).Add(hit with { Relation = relation });
+                (!isStranger && (fits || others.Count == 0) ? first : others).Add(hit with { Relation = relation, Fits = fits });
             }
         }
 

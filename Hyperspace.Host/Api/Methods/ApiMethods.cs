@@ -3,6 +3,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
@@ -51,7 +52,7 @@ internal static class ApiMethods
                 services.GetRequiredService<ToolHashes>()
             ).All(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services, LessonResults.Create(services)).All(),
-            .. MatrixMethods.All(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<PeerOptions>().Share),
+            .. MatrixMethods.All(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<PeerOptions>(), services.GetRequiredService<PeerSearch>(), services.GetRequiredService<ApiSearch>()),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. new TaskMethods(

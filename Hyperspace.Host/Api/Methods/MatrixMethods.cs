@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Tools;
@@ -13,7 +14,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>matrix.*</c> API methods, which search all known tools, skills and agents, and record feedback on the search results.</summary>
 internal static class MatrixMethods
 {
-    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, ShareMode share) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, PeerOptions options, PeerSearch peers, ApiSearch api) =>
         [
             ApiMethod.Create(
                 async (Dto.MatrixSearch request, CancellationToken ct) =>
@@ -26,7 +27,10 @@ internal static class MatrixMethods
                         found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
                     }
 
-                    return ApiResults.MapAll(found.Hits, hit => ToApi(hit, request.Query));
+                    var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;
+                    var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, request.Folder, ct) : [];
+                    remote = remote.Count == 0 && mode == MatrixSource.Api ? await api.SearchAsync(search, request.Folder, ct) : remote;
+                    return ApiResults.MapAll(remote.Count > 0 ? remote : found.Hits, hit => ToApi(hit, request.Query));
                 }
             ),
             ApiMethod.Create(
@@ -59,7 +63,7 @@ internal static class MatrixMethods
                         request.Vote
                     )
                     {
-                        Sharing = GetSharing(request, directory, share),
+                        Sharing = GetSharing(request, directory, options.Share),
                     };
                     var vote = await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct);
                     return new Dto.Feedback(vote.Outcomes, directory.GetAudienceName(vote.Sharing.Audience), vote.Sharing.PublishesCounts);
@@ -95,6 +99,7 @@ internal static class MatrixMethods
             hit.Capability.Tags,
             hit.Capability.PeerId,
             query,
-            ApiResults.ToTrust(hit.Relation)
+            ApiResults.ToTrust(hit.Relation),
+            hit.Source.ToString().ToLowerInvariant()
         );
 }

@@ -35,6 +35,7 @@ internal static class MatrixCommand
                         ["query"] = parsed.GetValue(query),
                         ["types"] = new JsonArray([.. parsed.GetValue(type)!.Select(t => (JsonNode?)t)]),
                         ["limit"] = parsed.GetValue(limit),
+                        ["folder"] = Environment.CurrentDirectory,
                     },
                     ct
                 ),

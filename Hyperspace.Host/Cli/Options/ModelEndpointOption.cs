@@ -63,17 +63,13 @@ internal sealed class ModelEndpointOption(string name, string variable, string p
             return null;
         }
 
-        if (
-            !Uri.TryCreate(address, UriKind.Absolute, out var url)
-            || url.Scheme is not ("http" or "https")
-            || url.UserInfo.Length + url.Query.Length + url.Fragment.Length > 0
-        )
+        if (ParseUrl(address) is not { } url)
         {
             error = $"invalid model URL. {SyntaxHint}, with an http or https URL that has no user, query or fragment. Put the API key in {KeyVariable}.";
             return null;
         }
 
-        if (key is not null && key.Any(c => !char.IsAscii(c) || char.IsControl(c)))
+        if (!IsValidKey(key))
         {
             error = $"the API key in {KeyVariable} contains characters that are not allowed in an HTTP header. Copy the key again.";
             return null;
@@ -83,6 +79,14 @@ internal sealed class ModelEndpointOption(string name, string variable, string p
         return new ModelEndpoint(protocol.Value, url, model, key);
     }
 
-    private static (string Name, string Value) SplitPair(string text) =>
+    /// <summary>Returns an HTTP or HTTPS URL without a user, query or fragment, or null for any other text.</summary>
+    internal static Uri? ParseUrl(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" } ? url : null;
+
+    /// <summary>Returns whether an API key is absent or valid in an HTTP header.</summary>
+    internal static bool IsValidKey(string? key) => key?.All(c => char.IsAscii(c) && !char.IsControl(c)) ?? true;
+
+    /// <summary>Splits <c>name=value</c>. The value is empty if there is no equals sign.</summary>
+    internal static (string Name, string Value) SplitPair(string text) =>
         text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? (text[..at].Trim().ToLowerInvariant(), text[(at + 1)..].Trim()) : (text, "");
 }

@@ -157,6 +157,7 @@ internal sealed class StartOptions
     private readonly RelayLimitOptions _relayLimits = new();
     private readonly PayCommandOptions _pay = new();
     private readonly EmbedderOption _embedder = new();
+    private readonly MatrixOption _matrix = new();
     private readonly LocalToolsOption _localTools = new();
     private readonly Option<string?> _akka = new("--akka-listen")
     {
@@ -215,6 +216,7 @@ internal sealed class StartOptions
             _reflector.Option,
             _planner.Option,
             _embedder.Option,
+            _matrix.Option,
             _localTools.Selection,
             _localTools.Folders,
             _localTools.Search,
@@ -263,6 +265,7 @@ internal sealed class StartOptions
                 Planner = _planner.Read(parsed),
                 Embedder = _embedder.Read(parsed),
             },
+            Matrix = _matrix.Read(parsed),
             MaxCreditMicro = ParseMicroUsdc(Settings.Resolve(parsed, _maxCredit, "MAX_CREDIT", "10")),
             StrangerCreditMicro = ParseMicroUsdc(Settings.Resolve(parsed, _strangerCredit, "STRANGER_CREDIT", "1")),
             StrangerCalls = ParseCalls(Settings.Resolve(parsed, _strangerCalls, "STRANGER_CALLS", "1000")),

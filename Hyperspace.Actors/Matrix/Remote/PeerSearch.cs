@@ -1,0 +1,78 @@
+using Akka.Actor;
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Matrix.Remote;
+
+/// <summary>Runs capability searches on circle members, and serves theirs. A search takes one round trip and is never forwarded.</summary>
+public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory directory, ILogger<PeerSearch> logger)
+{
+    /// <summary>Sends a valid search to the nearest connected members of a folder's default circle. Returns no hits if none of them responds.</summary>
+    public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, string? folder, CancellationToken cancellationToken)
+    {
+        var (audience, request) = (directory.GetDefaultAudience(folder), RemoteHits.ToRequest(search).ToByteArray());
+        var members = network
+            .ConnectedPeers.Union(network.LimitedPeers)
+            .Where(peer => directory.IsInAudience(peer.ToString(), audience) && !network.IsUnresponsive(peer))
+            .OrderBy(peer => network.GetRoundTripTime(peer) ?? TimeSpan.MaxValue)
+            .Take(RemoteSearchLimits.MaxPeers);
+        var replies = await Task.WhenAll(members.Select(peer => CallAsync(peer, request, cancellationToken))).ConfigureAwait(false);
+        return RemoteHits.Read(replies.SelectMany(hits => hits), search, MatrixSource.Peers, directory);
+    }
+
+    /// <summary>Registers the handler that runs members' searches on the matrix actor.</summary>
+    internal void Serve(IActorRef matrix)
+    {
+        var service = new SyncService<MatrixSearchRequest, MatrixSearchReply>(
+            MatrixSearchRequest.Parser,
+            _ => true,
+            (request, caller, cancellationToken) => SearchForPeerAsync(matrix, request, caller, cancellationToken),
+            RemoteSearchLimits.MaxConcurrentSearches
+        );
+        rpc.Handle(RpcMethods.MatrixSearch, (call, cancellationToken) =>
+            directory.GetRelation(call.Caller.ToString()) == PeerRelation.Member
+                ? service.Serve(call, cancellationToken)
+                : throw new RpcException(RpcStatus.PermissionDenied, "The peer runs searches only for the members of its circles.")
+        );
+    }
+
+    private static async Task<MatrixSearchReply> SearchForPeerAsync(IActorRef matrix, MatrixSearchRequest request, PeerId caller, CancellationToken cancellationToken)
+    {
+        var search = new MatrixCommands.Search(request.Query, request.Types_, (int)Math.Min(request.Limit, RemoteSearchLimits.MaxHits));
+        if (MatrixValidation.Validate(search) is { } refusal)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, refusal.Message);
+        }
+
+        // The call's deadline cancels the token.
+        var reply = await matrix.Ask<object>(new MatrixMessages.SearchForPeer(caller.ToString(), search), cancellationToken).ConfigureAwait(false);
+        return reply is MatrixHits found
+            ? new MatrixSearchReply { Hits = { found.Hits.Select(RemoteHits.ToWire) } }
+            : throw new RpcException(RpcStatus.Unavailable, "The peer's capability index is restarting. Try again later.");
+    }
+
+    private async Task<IEnumerable<MatrixSearchHit>> CallAsync(PeerId peer, byte[] request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var reply = await rpc.CallUnaryAsync(peer, RpcMethods.MatrixSearch, request, RemoteSearchLimits.PeerTimeout, cancellationToken).ConfigureAwait(false);
+            return MatrixSearchReply.Parser.ParseFrom(reply.Span).Hits.Take(RemoteSearchLimits.MaxHits);
+        }
+        catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
+        {
+            LogFailure(logger, peer, (e as RpcException)?.Status ?? RpcStatus.Internal);
+            return [];
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "Circle member {Peer} did not run a search: {Status}.")]
+    private static partial void LogFailure(ILogger logger, PeerId peer, RpcStatus status);
+}
