@@ -365,7 +365,7 @@ public sealed record PeerReputation(
 );
 
 /// <summary>One category of evidence for or against a peer.</summary>
-/// <param name="Kind">The category: "replay", "consensus", "calls", "ratings", "caught" or "quarantine".</param>
+/// <param name="Kind">The category: "replay", "consensus", "calls", "ratings", "models", "caught" or "quarantine".</param>
 /// <param name="For">The amount of evidence in favor of the peer.</param>
 /// <param name="Against">The amount of evidence against the peer.</param>
 /// <param name="Text">A sentence that summarizes the evidence.</param>
