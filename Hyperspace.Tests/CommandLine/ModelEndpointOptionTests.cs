@@ -17,6 +17,17 @@ public class ModelEndpointOptionTests
         Assert.DoesNotContain("secret-key", (ollama with { ApiKey = "secret-key" }).ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Mesh_model_is_parsed_and_an_embedder_rejects_auto()
+    {
+        Assert.Equal(new MeshModel("qwen2.5:7b"), ModelEndpointOption.ParseModel("mesh=qwen2.5:7b", null, out _));
+        Assert.Equal(new MeshModel("auto"), ModelEndpointOption.ParseModel("mesh=auto", null, out _));
+        Assert.Null(ModelEndpointOption.ParseModel("mesh=", null, out _));
+        Assert.Equal(new MeshModel("bge"), EmbedderOption.Parse("mesh=bge", null, out _));
+        Assert.Null(EmbedderOption.Parse("mesh=auto", null, out var error));
+        Assert.Contains("Use mesh=NAME", error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("gpt", "invalid model specification")]
     [InlineData("openai=http://127.0.0.1/v1", "invalid model specification")]

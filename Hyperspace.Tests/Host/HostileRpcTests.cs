@@ -70,6 +70,7 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.ToolStream, "", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "", "InvalidArgument")]
+    [InlineData(RpcMethods.MatrixSearch, "ffffffff", "PermissionDenied")]
     [InlineData(RpcMethods.IndexFind, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.IndexFind, "0d01000000", "Payload")]
     [InlineData(RpcMethods.IndexGet, "", "InvalidArgument")]
