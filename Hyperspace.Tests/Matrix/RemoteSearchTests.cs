@@ -35,7 +35,12 @@ public sealed class RemoteSearchTests : IAsyncLifetime
         var embedder = new ModelEndpoint(ModelWire.Ollama, model.Url, "stub", null);
         var colleague = await StartAsync("colleague", options => options with { Learning = new LearningOptions { Embedder = embedder } });
         var (service, outsider) = (await StartAsync("service"), await StartAsync("outsider"));
-        var api = new MatrixOptions { Mode = MatrixSource.Api, ApiUrl = new Uri(service.Api.Address.Url, "rpc"), ApiKey = service.Api.Address.Token };
+        var api = new MatrixOptions
+        {
+            Mode = MatrixSource.Api,
+            ApiUrl = new Uri(service.Api.Address.Url, "rpc"),
+            ApiKey = service.Api.Address.Token,
+        };
         var user = await StartAsync("user", options => options with { Matrix = api });
         await TestCircles.CreateAsync([user.Api, colleague.Api]);
         await TestCircles.CreateAsync([user.Api, outsider.Api], "other");
@@ -46,7 +51,16 @@ public sealed class RemoteSearchTests : IAsyncLifetime
 
         // A private vote must not show in the colleague's responses.
         var ladle = await RegisterAsync(colleague, "ladle", TestCircles.Name);
-        await colleague.CallAsync("matrix.feedback", new { id = ladle, query = "zqdiagnosis", vote = 1, audience = "private" });
+        await colleague.CallAsync(
+            "matrix.feedback",
+            new
+            {
+                id = ladle,
+                query = "zqdiagnosis",
+                vote = 1,
+                audience = "private",
+            }
+        );
         Assert.Equal(["ladle local own"], await SearchAsync(colleague, new { query = "zqdiagnosis" }));
         Assert.Empty(await SearchAsync(user, new { query = "zqdiagnosis" }));
 
@@ -79,8 +93,23 @@ public sealed class RemoteSearchTests : IAsyncLifetime
     public void Received_hits_are_validated_and_cleaned_and_an_api_cannot_claim_trust()
     {
         var self = KeyPair.Generate().PeerId.ToString();
-        MatrixSearchHit Create(string name, double score = 1, string type = "tool") => new() { Id = $"{self}/{name}", Type = type, Score = score, Description = "One\n\u001btwo" };
-        MatrixSearchHit[] hits = [Create("good", 0.2), Create("good", 0.7), Create("new\nline"), Create("nan", double.NaN), Create("skill", type: "skill"), new()];
+        MatrixSearchHit Create(string name, double score = 1, string type = "tool") =>
+            new()
+            {
+                Id = $"{self}/{name}",
+                Type = type,
+                Score = score,
+                Description = "One\n\u001btwo",
+            };
+        MatrixSearchHit[] hits =
+        [
+            Create("good", 0.2),
+            Create("good", 0.7),
+            Create("new\nline"),
+            Create("nan", double.NaN),
+            Create("skill", type: "skill"),
+            new(),
+        ];
 
         var hit = Assert.Single(RemoteHits.Read(hits, new MatrixCommands.Search("query", ["tool"], 10), MatrixSource.Api, new FakePeerDirectory(self)));
 
@@ -104,7 +133,18 @@ public sealed class RemoteSearchTests : IAsyncLifetime
     }
 
     private static async Task<string> RegisterAsync(CirclePeer peer, string name, string audience) =>
-        (await peer.CallAsync("matrix.register", new { type = "skill", name, description = "Helps.", audience }))["id"]!.ToString();
+        (
+            await peer.CallAsync(
+                "matrix.register",
+                new
+                {
+                    type = "skill",
+                    name,
+                    description = "Helps.",
+                    audience,
+                }
+            )
+        )["id"]!.ToString();
 
     private static async Task<string[]> SearchAsync(CirclePeer peer, object search) =>
         [.. (await peer.CallAsync("matrix.search", search)).AsArray().Select(hit => $"{hit!["name"]} {hit["source"]} {hit["trust"]}")];

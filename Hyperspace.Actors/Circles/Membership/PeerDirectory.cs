@@ -43,8 +43,7 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
 
     /// <inheritdoc/>
     public bool IsDefaultWorker(string peerId, string? folder) =>
-        this.IsInAudience(peerId, GetDefaultAudience(folder))
-        || (_current.Copy.Circles.Trusted.Contains(peerId) && !IsPrivateFolder(folder));
+        this.IsInAudience(peerId, GetDefaultAudience(folder)) || (_current.Copy.Circles.Trusted.Contains(peerId) && !IsPrivateFolder(folder));
 
     /// <inheritdoc/>
     public bool IsPrivateFolder(string? folder) => FindFolderSetting(folder) is { IsPrivate: true };

@@ -46,7 +46,9 @@ internal static class LogprobComparison
         // Servers spell special tokens and partial characters differently.
         var gaps = reference
             .Where(expected => expected.Token.Length > 0 && !expected.Token.Contains('\uFFFD', StringComparison.Ordinal))
-            .Select(expected => seller.Where(actual => actual.Token == expected.Token).Select(actual => Math.Abs(actual.Logprob - expected.Logprob)).Append(MaxGap).Min())
+            .Select(expected =>
+                seller.Where(actual => actual.Token == expected.Token).Select(actual => Math.Abs(actual.Logprob - expected.Logprob)).Append(MaxGap).Min()
+            )
             .ToList();
         return seller.Count == 0 || gaps.Count < 2 ? null : GetMedian(gaps);
     }

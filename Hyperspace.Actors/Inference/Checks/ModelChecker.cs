@@ -21,10 +21,16 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
     {
         var all = await inference.ListAsync(cancellationToken).ConfigureAwait(false);
         var listings = all.Where(listing => listing.Model == model && listing.Features.HasFlag(ModelFeatures.Chat)).ToList();
-        var trusted = listings.Where(listing => listing.Relation != SellerRelation.Stranger && (reference ?? listing.Seller) == listing.Seller).OrderBy(listing => listing.Relation).ToList();
+        var trusted = listings
+            .Where(listing => listing.Relation != SellerRelation.Stranger && (reference ?? listing.Seller) == listing.Seller)
+            .OrderBy(listing => listing.Relation)
+            .ToList();
         if (reference is not null && trusted.Count == 0)
         {
-            return new Refusal(ErrorCodes.InvalidParams, "Invalid reference: expected this peer, a circle member or a trusted peer that sells the model. Nothing was paid.");
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                "Invalid reference: expected this peer, a circle member or a trusted peer that sells the model. Nothing was paid."
+            );
         }
 
         var checks = listings
@@ -48,7 +54,10 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
         (verdict, var reason) = verdict switch
         {
             CheckVerdict.Passed => (verdict, "The logprobs match."),
-            CheckVerdict.Failed when seller.Relation == reference.Relation && !isReferenceChosen => (CheckVerdict.Inconclusive, "Two equally trusted sellers differ. Choose the correct one as the reference."),
+            CheckVerdict.Failed when seller.Relation == reference.Relation && !isReferenceChosen => (
+                CheckVerdict.Inconclusive,
+                "Two equally trusted sellers differ. Choose the correct one as the reference."
+            ),
             CheckVerdict.Failed => (verdict, "The logprobs differ: another model, quantization or chat template."),
             _ when gap is not null => (verdict, "The gap is too large for a match and too small for a mismatch."),
             _ => (verdict, failure ?? "The seller or the reference returned too few logprobs."),
@@ -61,7 +70,11 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
         return new CheckResult(seller.Seller, reference.Seller, verdict, reason) { Gap = gap, CostMicro = cost };
     }
 
-    private async Task<(List<double> Gaps, ulong CostMicro, string? Failure)> MeasureAsync(ModelListing seller, ModelListing reference, CancellationToken cancellationToken)
+    private async Task<(List<double> Gaps, ulong CostMicro, string? Failure)> MeasureAsync(
+        ModelListing seller,
+        ModelListing reference,
+        CancellationToken cancellationToken
+    )
     {
         using var timeout = new CancellationTokenSource(CheckLimits.Timeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);

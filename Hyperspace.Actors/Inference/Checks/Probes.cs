@@ -19,7 +19,9 @@ internal static class Probes
 
     private static readonly string[] Styles = ["brief", "formal", "playful", "precise", "friendly", "creative"];
     private static readonly string[] Adjectives = "old red quiet heavy frozen tiny foreign broken bright wooden rare wild cheap round hidden modern".Split(' ');
-    private static readonly string[] Nouns = "rivers clocks maps engines apples bridges letters horses lamps islands coins songs boats keys gardens hats".Split(' ');
+    private static readonly string[] Nouns = "rivers clocks maps engines apples bridges letters horses lamps islands coins songs boats keys gardens hats".Split(
+        ' '
+    );
 
     /// <summary>Creates a request for the top logprobs of one token.</summary>
     public static ChatRequest Create(string model, Random random)

@@ -12,8 +12,15 @@ namespace Hyperspace.Actors.Inference.Checks;
 /// <param name="random">The thread-safe source of the sample.</param>
 /// <param name="time">The time source for <see cref="CheckLimits.MinInterval"/>.</param>
 /// <param name="logger">The logger for the results.</param>
-internal sealed partial class SpotCheckedInference(IInference inner, ModelChecker checker, double rate, string self, Random random, TimeProvider time, ILogger logger)
-    : IInference, IDisposable
+internal sealed partial class SpotCheckedInference(
+    IInference inner,
+    ModelChecker checker,
+    double rate,
+    string self,
+    Random random,
+    TimeProvider time,
+    ILogger logger
+) : IInference, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopped = new();
@@ -27,7 +34,11 @@ internal sealed partial class SpotCheckedInference(IInference inner, ModelChecke
         inner.EmbedAsync(request, options, cancellationToken);
 
     /// <inheritdoc/>
-    public async IAsyncEnumerable<ChatEvent> ChatAsync(ChatRequest request, InferenceOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ChatEvent> ChatAsync(
+        ChatRequest request,
+        InferenceOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         ChatEvent.Started? started = null;
         await foreach (var next in inner.ChatAsync(request, options, cancellationToken).ConfigureAwait(false))

@@ -27,7 +27,9 @@ public sealed partial class ApiSearch(PeerOptions options, IPeerDirectory direct
             return RemoteHits.Read(await PostAsync(url, RemoteHits.ToRequest(search), linked.Token).ConfigureAwait(false), search, MatrixSource.Api, directory);
         }
         catch (Exception e)
-            when (e is HttpRequestException or JsonException or ModelResponseException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+            when (e is HttpRequestException or JsonException or ModelResponseException or OperationCanceledException
+                && !cancellationToken.IsCancellationRequested
+            )
         {
             LogFailure(logger, ModelHttp.DescribeFailure(e));
             return [];
@@ -37,7 +39,19 @@ public sealed partial class ApiSearch(PeerOptions options, IPeerDirectory direct
     private async Task<IEnumerable<MatrixSearchHit>> PostAsync(Uri url, MatrixSearchRequest search, CancellationToken cancellationToken)
     {
         // With localOnly, a peer behind the API does not pass the query on.
-        var call = new { jsonrpc = "2.0", id = 1, method = "matrix.search", @params = new { query = search.Query, types = search.Types_, limit = search.Limit, localOnly = true } };
+        var call = new
+        {
+            jsonrpc = "2.0",
+            id = 1,
+            method = "matrix.search",
+            @params = new
+            {
+                query = search.Query,
+                types = search.Types_,
+                limit = search.Limit,
+                localOnly = true,
+            },
+        };
         var body = JsonSerializer.SerializeToUtf8Bytes(call);
         traffic.RecordRequest("POST", url, body, hasPayment: false);
         using var http = ModelHttp.Create(url, options.Matrix.ApiKey, RemoteSearchLimits.MaxApiResponseBytes);

@@ -44,7 +44,12 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
         );
     }
 
-    private static async Task<MatrixSearchReply> SearchForPeerAsync(IActorRef matrix, MatrixSearchRequest request, PeerId caller, CancellationToken cancellationToken)
+    private static async Task<MatrixSearchReply> SearchForPeerAsync(
+        IActorRef matrix,
+        MatrixSearchRequest request,
+        PeerId caller,
+        CancellationToken cancellationToken
+    )
     {
         var search = new MatrixCommands.Search(request.Query, request.Types_, (int)Math.Min(request.Limit, RemoteSearchLimits.MaxHits));
         if (MatrixValidation.Validate(search) is { } refusal)
@@ -63,7 +68,8 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
     {
         try
         {
-            var reply = await rpc.CallUnaryAsync(peer, RpcMethods.MatrixSearch, request, RemoteSearchLimits.PeerTimeout, cancellationToken).ConfigureAwait(false);
+            var reply = await rpc.CallUnaryAsync(peer, RpcMethods.MatrixSearch, request, RemoteSearchLimits.PeerTimeout, cancellationToken)
+                .ConfigureAwait(false);
             return MatrixSearchReply.Parser.ParseFrom(reply.Span).Hits.Take(RemoteSearchLimits.MaxHits);
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)

@@ -32,7 +32,12 @@ internal static class RemoteHits
         };
 
     /// <summary>Validates and cleans received hits, and returns the best. Malformed hits and those of blocked providers are dropped.</summary>
-    public static IReadOnlyList<MatrixHit> Read(IEnumerable<MatrixSearchHit> hits, MatrixCommands.Search search, MatrixSource source, IPeerDirectory directory) =>
+    public static IReadOnlyList<MatrixHit> Read(
+        IEnumerable<MatrixSearchHit> hits,
+        MatrixCommands.Search search,
+        MatrixSource source,
+        IPeerDirectory directory
+    ) =>
         [
             .. hits.Where(hit =>
                     MatrixRecords.IsCapabilityId(hit.Id)

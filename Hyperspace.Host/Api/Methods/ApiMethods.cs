@@ -52,7 +52,13 @@ internal static class ApiMethods
                 services.GetRequiredService<ToolHashes>()
             ).All(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services, LessonResults.Create(services)).All(),
-            .. MatrixMethods.All(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<PeerOptions>(), services.GetRequiredService<PeerSearch>(), services.GetRequiredService<ApiSearch>()),
+            .. MatrixMethods.All(
+                actors,
+                services.GetRequiredService<IPeerDirectory>(),
+                services.GetRequiredService<PeerOptions>(),
+                services.GetRequiredService<PeerSearch>(),
+                services.GetRequiredService<ApiSearch>()
+            ),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. new TaskMethods(

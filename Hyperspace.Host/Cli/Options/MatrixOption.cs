@@ -35,7 +35,15 @@ internal sealed class MatrixOption
             ("local", "") => (new MatrixOptions(), ""),
             ("peers", "") => (new MatrixOptions { Mode = MatrixSource.Peers }, ""),
             ("api", _) when !ModelEndpointOption.IsValidKey(key) => (null, $"the key in {KeyVariable} is not valid in an HTTP header. Copy the key again."),
-            ("api", var address) when ModelEndpointOption.ParseUrl(address) is { } url => (new MatrixOptions { Mode = MatrixSource.Api, ApiUrl = url, ApiKey = key }, ""),
+            ("api", var address) when ModelEndpointOption.ParseUrl(address) is { } url => (
+                new MatrixOptions
+                {
+                    Mode = MatrixSource.Api,
+                    ApiUrl = url,
+                    ApiKey = key,
+                },
+                ""
+            ),
             ("api", _) => (null, $"the API's URL is missing or invalid. Use api=URL, without a user, query or fragment. Put the key in {KeyVariable}."),
             _ => ((MatrixOptions?)null, "invalid mode. Specify local, peers or api=URL."),
         };

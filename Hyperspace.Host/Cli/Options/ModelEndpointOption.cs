@@ -88,5 +88,7 @@ internal sealed class ModelEndpointOption(string name, string variable, string p
 
     /// <summary>Splits <c>name=value</c>. The value is empty if there is no equals sign.</summary>
     internal static (string Name, string Value) SplitPair(string text) =>
-        text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? (text[..at].Trim().ToLowerInvariant(), text[(at + 1)..].Trim()) : (text, "");
+        text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at
+            ? (text[..at].Trim().ToLowerInvariant(), text[(at + 1)..].Trim())
+            : (text.ToLowerInvariant(), "");
 }

@@ -785,6 +785,8 @@ class Hit(Record):
     """The search query, which matrix.feedback requires."""
     trust: str
     """The provider's relation to this peer: "own", "circle", "trusted" or "stranger"."""
+    source: str
+    """The search that found the capability: "local", "peers" or "api"."""
 
 
 class Income(Record):
@@ -1408,7 +1410,7 @@ class ReputationReason(Record):
     """One category of evidence for or against a peer."""
 
     kind: str
-    """The category: "replay", "consensus", "calls", "ratings", "caught" or "quarantine"."""
+    """The category: "replay", "consensus", "calls", "ratings", "models", "caught" or "quarantine"."""
     for_: float
     """The amount of evidence in favor of the peer."""
     against: float

@@ -293,7 +293,7 @@ export interface Api {
     feedback(params: MatrixFeedbackParams, options?: CallOptions): Promise<Feedback>
     /** Publishes the description of a skill or agent of this peer, so that other peers can find it. */
     register(params: MatrixRegisterParams, options?: CallOptions): Promise<CapabilityName>
-    /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers. The query is not sent. If nothing fits, waits for the network's index, like tool.discover. */
+    /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers. If nothing fits, waits for the network's index, like tool.discover. By default, the query is not sent. If still nothing fits, a peer that runs with --matrix peers sends the query to its circle, and with --matrix api then also to a search API. */
     search(params: MatrixSearchParams, options?: CallOptions): Promise<Hit[]>
     /** Withdraws a skill or agent that this peer registered with matrix.register. */
     unregister(params: MatrixUnregisterParams, options?: CallOptions): Promise<CapabilityName>
@@ -940,6 +940,10 @@ export interface MatrixSearchParams {
   types?: string[] | null | undefined
   /** The maximum number of results to return. Default: 10. */
   limit?: number | null | undefined
+  /** Whether to skip the fallbacks of --matrix. Default: false. */
+  localOnly?: boolean | null | undefined
+  /** The absolute path of the agent's working directory, which selects the circle. In a private folder, there are no fallbacks. */
+  folder?: string | null | undefined
 }
 
 /** The parameters of matrix.unregister. */
@@ -2252,6 +2256,8 @@ export interface Hit {
   query: string
   /** The provider's relation to this peer: "own", "circle", "trusted" or "stranger". */
   trust: string
+  /** The search that found the capability: "local", "peers" or "api". */
+  source: string
 }
 
 /** The total income for one tool, buyer or day. */
@@ -2830,7 +2836,7 @@ export interface Replacement {
 
 /** One category of evidence for or against a peer. */
 export interface ReputationReason {
-  /** The category: "replay", "consensus", "calls", "ratings", "caught" or "quarantine". */
+  /** The category: "replay", "consensus", "calls", "ratings", "models", "caught" or "quarantine". */
   kind: string
   /** The amount of evidence in favor of the peer. */
   for: number

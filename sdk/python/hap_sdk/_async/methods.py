@@ -794,17 +794,29 @@ class MatrixMethods(Methods):
         params = {"type": type, "name": name, "description": description, "tags": tags, "audience": audience}
         return await self._caller.call("matrix.register", params, api.CapabilityName)
 
-    async def search(self, query: str, *, types: Optional[Sequence[str]] = None, limit: Optional[int] = None) -> List[api.Hit]:
+    async def search(
+        self,
+        query: str,
+        *,
+        types: Optional[Sequence[str]] = None,
+        limit: Optional[int] = None,
+        local_only: Optional[bool] = None,
+        folder: Optional[str] = None,
+    ) -> List[api.Hit]:
         """Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and
         how well each result worked for similar tasks across the network. Fitting results from this peer, its circles and trusted
-        peers come before those of strangers. The query is not sent. If nothing fits, waits for the network's index, like
-        tool.discover.
+        peers come before those of strangers. If nothing fits, waits for the network's index, like tool.discover. By default, the
+        query is not sent. If still nothing fits, a peer that runs with --matrix peers sends the query to its circle, and with
+        --matrix api then also to a search API.
 
         query: A natural-language description of the task.
         types: The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.
         limit: The maximum number of results to return. Default: 10.
+        local_only: Whether to skip the fallbacks of --matrix. Default: False.
+        folder: The absolute path of the agent's working directory, which selects the circle. In a private folder, there are no
+            fallbacks.
         """
-        params = {"query": query, "types": types, "limit": limit}
+        params = {"query": query, "types": types, "limit": limit, "localOnly": local_only, "folder": folder}
         return await self._caller.call("matrix.search", params, api.Hit)
 
     async def unregister(self, type: Literal["skill", "agent"], name: str) -> api.CapabilityName:
