@@ -213,6 +213,9 @@ public sealed record PeerOptions
     /// </summary>
     public LocalToolOptions? LocalTools { get; init; }
 
+    /// <summary>The options for buying model requests.</summary>
+    public ModelOptions Models { get; init; } = new();
+
     /// <summary>The options for the distributed memory.</summary>
     public MemoryOptions Memory { get; init; } = new();
 

@@ -24,6 +24,7 @@ public sealed class ConfigurationFileTests : IDisposable
               "profile": "light", "max-credit": 2.5, "mdns": true, "api-port": 7500,
               "deposit-per-seller": 0.25, "deposit-total": 2, "deposit-idle": "10m", "max-withdraw-delay": "12h",
               "daily-limit": 20, "stranger-credit": 0.5, "stranger-calls": 0, "retention": 7, "ledger-retention": "400d",
+              "model-strangers": true, "model-max-price": 0.5,
               "listen": ["/ip4/127.0.0.1/tcp/1", "/ip4/127.0.0.1/tcp/2/ws"],
             }
             """
@@ -37,6 +38,7 @@ public sealed class ConfigurationFileTests : IDisposable
         Assert.Equal((20_000_000UL, 500_000UL, 0UL), (peer.DailyLimitMicro, peer.StrangerCreditMicro, peer.StrangerCalls));
         Assert.Equal((250_000UL, 2_000_000UL), (peer.Deposits.PerSellerMicro, peer.Deposits.TotalMicro));
         Assert.Equal((TimeSpan.FromMinutes(10), TimeSpan.FromHours(12)), (peer.Deposits.IdleTimeout, peer.Deposits.MaxWithdrawDelay));
+        Assert.Equal((true, 500_000UL), (peer.Models.AllowsStrangers, peer.Models.MaxPriceMicro));
         Assert.Equal((7, 400), (peer.Retention.Traces.Days, peer.Retention.Ledger.Days));
         Assert.Contains(new Setting("api-port", "7600", "--api-port"), Settings.For(parsed).Used);
         Assert.Contains(new Setting("profile", "light", $"{FileName}: profile"), Settings.For(parsed).Used);

@@ -58,6 +58,20 @@ internal sealed class Settings
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static bool IsSet(ParseResult parsed, Option<bool> option) => GetFlag(parsed, option, unsetText: "false") ?? false;
 
+    /// <summary>Returns whether a flag that also has an environment variable is set.</summary>
+    /// <exception cref="CommandException">The variable or the configuration file is invalid.</exception>
+    public static bool IsSet(ParseResult parsed, Option<bool> option, string variable)
+    {
+        variable = "HYPERSPACE_" + variable;
+        if (parsed.GetResult(option) is { Implicit: false } || Environment.GetEnvironmentVariable(variable) is not { Length: > 0 } text)
+        {
+            return IsSet(parsed, option);
+        }
+
+        For(parsed)._used.Add(new Setting(GetSettingName(option), text, variable));
+        return bool.TryParse(text, out var value) ? value : throw CommandException.Usage($"{variable}: invalid value '{text}'. Specify true or false.");
+    }
+
     /// <summary>Returns a flag's value from the command line or the configuration file, or null if neither has the flag.</summary>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static bool? GetFlag(ParseResult parsed, Option<bool> option, string unsetText = "")

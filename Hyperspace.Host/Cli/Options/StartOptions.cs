@@ -140,6 +140,18 @@ internal sealed class StartOptions
         HelpName = "file",
     };
 
+    private readonly Option<bool> _modelStrangers = new("--model-strangers")
+    {
+        Description =
+            "Allow prompts to be sent to models that strangers sell (default: only to your own models, circle members and trusted peers). "
+            + "[env: HYPERSPACE_MODEL_STRANGERS, true or false]",
+    };
+
+    private readonly Option<string?> _modelMaxPrice = new("--model-max-price")
+    {
+        Description = "The maximum price of a model, in USDC per million input or output tokens (default: 50). [env: HYPERSPACE_MODEL_MAX_PRICE]",
+    };
+
     private readonly StripeOption _stripe = new();
     private readonly ModelEndpointOption _reflector = new(
         "--reflector",
@@ -213,6 +225,8 @@ internal sealed class StartOptions
             _stripe.Key,
             _stripe.PaymentMethod,
             _stripe.Url,
+            _modelStrangers,
+            _modelMaxPrice,
             _reflector.Option,
             _planner.Option,
             _embedder.Option,
@@ -275,6 +289,11 @@ internal sealed class StartOptions
             Chains = ChainsFile.Read(chainsFile, data),
             ChainsFile = chainsFile,
             Stripe = _stripe.Read(parsed),
+            Models = new ModelOptions
+            {
+                AllowsStrangers = Settings.IsSet(parsed, _modelStrangers, "MODEL_STRANGERS"),
+                MaxPriceMicro = ParseMicroUsdc(Settings.Resolve(parsed, _modelMaxPrice, "MODEL_MAX_PRICE", "50")),
+            },
             Deposits = _deposits.Read(parsed),
             Retention = _retention.Read(parsed),
         };
