@@ -6,6 +6,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Matrix;
@@ -69,6 +70,7 @@ public static class PeerExtensions
         }
 
         services.AddMemoryRecords();
+        services.AddInferenceKeys();
         services.AddChains();
         services.AddSingleton(s => Micropayments.Channels.Escrows.Create(s));
         services.AddCircles();
@@ -103,6 +105,7 @@ public static class PeerExtensions
                 .WithTokenTransfers()
                 .WithCharges(options)
                 .WithFetch()
+                .WithInferenceKeys()
                 .WithLedger()
                 .WithReputation()
                 .WithMatrix()

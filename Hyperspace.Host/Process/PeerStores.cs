@@ -2,6 +2,7 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Cluster;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Memory;
@@ -44,6 +45,7 @@ internal static class PeerStores
             ChainStores.Manifest,
             StateStores.Manifest,
             MicropaymentsStores.Manifest,
+            KeysJournal.Manifest,
             ReputationStores.Manifest,
             ToolsStores.Manifest,
             MatrixStores.Manifest,
