@@ -6,6 +6,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Inference;
 using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
@@ -57,6 +58,8 @@ public static class PeerExtensions
         services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddSingleton<ToolSales>();
+        services.AddSingleton<ToolsRuntime>();
+        services.AddInference();
         services.AddSingleton<DailyQuotas>();
         services.AddSingleton<PublicTools>();
         services.AddSingleton<ToolHashes>();
@@ -110,6 +113,7 @@ public static class PeerExtensions
                 .WithReputation()
                 .WithMatrix()
                 .WithTools()
+                .WithInference()
                 .WithLearning()
                 .WithMemory()
                 .WithTasks()

@@ -143,6 +143,9 @@ public static class RpcMethods
     /// <summary>Pays for more tokens of a stream. Unary: <c>ToolStreamPayment</c> → <c>VoucherPaymentReply</c>.</summary>
     public const string ToolStreamPay = "tool.stream.pay";
 
+    /// <summary>Runs a chat completion or computes embeddings. Server streaming: <c>ModelRequest</c> → stream of <c>ModelFrame</c>.</summary>
+    public const string ModelRequest = "model.request";
+
     /// <summary>Opens a payment channel. Unary: <c>OpenChannel</c> → <c>OpenChannelReply</c>.</summary>
     public const string ChannelOpen = "channel.open";
 

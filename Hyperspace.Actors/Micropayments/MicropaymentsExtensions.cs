@@ -50,7 +50,7 @@ public static class MicropaymentsExtensions
                 _ => ChannelListActor.EntityId
             )
             .WithActors(
-                (_, registry, resolver) =>
+                (system, registry, resolver) =>
                 {
                     var (identity, options) = (resolver.GetService<PeerIdentity>(), resolver.GetService<PeerOptions>());
                     new ChannelRpc(
@@ -59,6 +59,7 @@ public static class MicropaymentsExtensions
                         AcceptedPaymentTerms.GetAllTerms(identity, options),
                         Escrows.Get(resolver),
                         identity,
+                        PaidStreams.For(system),
                         options.RefundsFailedCalls,
                         resolver.GetService<TimeProvider>()
                     ).Register(resolver.GetService<IRpc>());

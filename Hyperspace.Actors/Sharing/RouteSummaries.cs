@@ -20,6 +20,7 @@ internal static class RouteSummaries
             Medium.Circle or Medium.Index => new(SharedKinds.Record, $"Records of type {route.Name}, {Unlisted}"),
             Medium.Request => DescribeRequest(route.Name),
             Medium.Response when route.Name is RpcMethods.ToolInvoke or RpcMethods.ToolStream => new(SharedKinds.Result, $"Tool results, {Unlisted}"),
+            Medium.Response when route.Name is RpcMethods.ModelRequest => new(SharedKinds.Result, "Model responses"),
             Medium.Response => new(SharedKinds.Sync, $"Response to {route.Name}"),
             Medium.HttpSale => new(SharedKinds.Result, "Prices and results of tools that are sold over HTTP"),
             _ => Summary.FromContent(SharedKinds.Fetch, $"{route.Name}, {Unlisted}"),
@@ -29,6 +30,7 @@ internal static class RouteSummaries
         method switch
         {
             RpcMethods.ToolInvoke or RpcMethods.ToolStream => new(SharedKinds.Call, $"Tool calls, {Unlisted}"),
+            RpcMethods.ModelRequest => new(SharedKinds.Call, "Prompts for a model"),
             RpcMethods.MemoryPut => new(SharedKinds.Note, $"Note replicas, {Unlisted}"),
             RpcMethods.MemoryRecall => new(SharedKinds.Search, "Note search by hashes of the search terms"),
             RpcMethods.ToolStreamPay or RpcMethods.ChannelVoucher => new(SharedKinds.Payment, "Vouchers"),

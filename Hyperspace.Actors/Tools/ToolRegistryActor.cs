@@ -11,6 +11,7 @@ using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools;
@@ -48,6 +49,10 @@ internal sealed class ToolRegistryActor : JournaledActor
         Command<ToolCommands.List>(_ => Sender.Tell(List()));
         Command<ToolCommands.CheckMcpServers>(_ => CheckServersAsync(_state.Servers.Select(s => (s.Key, s.Value.Prefix)).ToList()).PipeTo(Sender));
 
+        Command<AddModels>(command => RequireFullProfile(() => PersistAndReply(_state.Decide(command), names => ListModels(_state, names))));
+        Command<ModelCommands.Remove>(Remove);
+        Command<ModelCommands.List>(_ => Sender.Tell(ListModels(_state, _state.Models.Keys)));
+
         Command<ToolCommands.RegisterMcpServer>(command => RequireFullProfile(() => _connector.Forward(command)));
         Command<ToolCommands.StoreMcpLogin>(command => RequireFullProfile(() => _connector.Forward(command)));
         Command<AttachMcpServer>(Attach);
@@ -83,6 +88,14 @@ internal sealed class ToolRegistryActor : JournaledActor
     private string GetToolId(string name) => ToolDefinitionValidation.CreateId(_catalog.Self, name).Value;
 
     private ToolRegistered CreateRegisteredReply(IReadOnlyList<string> names) => new(GetToolId(names[0]));
+
+    private static SoldModels ListModels(ToolRegistryState state, IEnumerable<string> names) => new([.. names.Select(name => state.Models[name])]);
+
+    private void Remove(ModelCommands.Remove command)
+    {
+        var before = _state;
+        PersistAndReply(_state.Decide(command), names => ListModels(before, names));
+    }
 
     private ToolList List() =>
         new([
@@ -224,6 +237,12 @@ internal sealed class ToolRegistryActor : JournaledActor
                 break;
             case ToolRemoved removed:
                 Log.Info("Unregistered tool {0}", removed.Name);
+                break;
+            case ModelAdded added:
+                Log.Info("Selling model {0}", added.Model.Offer.Name);
+                break;
+            case ModelRemoved removed:
+                Log.Info("Stopped selling model {0}", removed.Name);
                 break;
         }
     }

@@ -242,12 +242,13 @@ public static class ToolsExtensions
         }
 
         peer.Rpc.Handle(RpcMethods.ToolInvoke, cluster is null ? handler.InvokeAsync : new InvocationRouter(cluster, calls, catalog, registry).InvokeAsync);
-        var streams = new ToolStreamHandler(calls, registry, peer.Time);
+        var streams = new ToolStreamHandler(calls, PaidStreams.For(system), registry, peer.Time);
         peer.Rpc.Handle(RpcMethods.ToolStream, streams.StreamAsync);
-        peer.Rpc.Handle(RpcMethods.ToolStreamPay, streams.PayAsync);
+        peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => streams.PayAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesGet, new CapabilityServer(peer, catalog, localRecord, followers).ServeAsync);
         peer.Rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
+        resolver.GetService<ToolsRuntime>().Set(new ToolComponents(system, services, calls, search, fetcher, follower));
         if (peer.Options.Pay is { } pay)
         {
             var key = ChallengeKey.LoadOrCreate(peer.Options.DataDirectory);

@@ -28,8 +28,8 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     /// </summary>
     public sealed record Validators(IReadOnlyDictionary<string, TopicValidator> Topics, Func<PeerId, bool> IsBlocked);
 
-    // Trace only tool calls. Synchronization traffic would flood the trace collector.
-    private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
+    // Trace only tool and model calls. Synchronization traffic would flood the trace collector.
+    private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream, RpcMethods.ModelRequest];
 
     // Background synchronization would use up a limited circuit within seconds.
     private static readonly HashSet<string> BulkMethods = [RpcMethods.MemoryDigest, RpcMethods.MemoryMissing, RpcMethods.MemoryOwn, RpcMethods.MemoryPut];
@@ -77,6 +77,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             HandlersRegistered = handlersRegistered.Task,
             RootTraceMethods = TracedMethods,
             BulkMethods = BulkMethods,
+            LongRunningMethods = new HashSet<string> { RpcMethods.ModelRequest },
             GetTrafficKind = (peer, method, isInbound) => TrafficPolicy.GetKind(directory, peer, method, isInbound),
             ExplainOpenFailure = options.JoinsNetwork ? ExplainFailedCall : null,
         };

@@ -22,7 +22,7 @@ internal static class TrafficPolicy
     public static TrafficKind GetKind(IPeerDirectory? directory, PeerId peer, string method, bool isInbound) =>
         method.AsSpan(0, Math.Max(0, method.IndexOf('.', StringComparison.Ordinal))) switch
         {
-            "tool" or "channel" or "task" => TrafficKind.Call,
+            "tool" or "model" or "channel" or "task" => TrafficKind.Call,
             "circle" or "capabilities" or "settlement" => TrafficKind.Exempt,
             _ when !isInbound && method == Contracts.RpcMethods.MemoryRecall => TrafficKind.Exempt,
             _ when directory?.IsTrusted(peer.ToString()) == true => TrafficKind.Exempt,

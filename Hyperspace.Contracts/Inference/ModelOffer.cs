@@ -1,4 +1,5 @@
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.Inference;
 
@@ -23,6 +24,22 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
 
     /// <summary>The name under which the ledger and the activity feed list the model's earnings.</summary>
     public string LedgerName => $"model:{Name}";
+
+    /// <summary>Converts an untrusted descriptor, or returns null if it is invalid.</summary>
+    public static ModelOffer? FromWire(ModelDescriptor wire, Audience audience) =>
+        IsValidName(wire.Name) && ModelPrice.FromWire(wire.Prices) is { IsValid: true } price && wire.ContextTokens <= int.MaxValue
+            ? new ModelOffer(wire.Name, price, (ModelFeatures)wire.Features, (int)wire.ContextTokens) { Audience = audience }
+            : null;
+
+    /// <summary>Converts the offer to its wire format, which omits the audience.</summary>
+    public ModelDescriptor ToWire() =>
+        new()
+        {
+            Name = Name,
+            Prices = Price.ToWire(),
+            Features = (uint)Features,
+            ContextTokens = (uint)ContextTokens,
+        };
 
     /// <summary>Returns whether a string is a valid model name: printable, without leading or trailing spaces, and not <see cref="Auto"/>.</summary>
     public static bool IsValidName(string name) => name.Length is > 0 and <= MaxNameLength && name != Auto && name == name.Trim() && !name.Any(char.IsControl);

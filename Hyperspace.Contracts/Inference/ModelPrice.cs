@@ -1,4 +1,5 @@
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.Inference;
 
@@ -12,6 +13,21 @@ public readonly record struct ModelPrice(ulong Input, ulong CachedInput, ulong O
 
     /// <summary>Whether the model is free.</summary>
     public bool IsZero => this == default;
+
+    /// <summary>Whether each price is a valid amount, and cached tokens cost no more than other prompt tokens.</summary>
+    public bool IsValid => Input <= Amount.MaxMicroUnits && Output <= Amount.MaxMicroUnits && CachedInput <= Input;
+
+    /// <summary>Converts a price from its wire format. An absent price is zero.</summary>
+    public static ModelPrice FromWire(ModelPrices? wire) => wire is null ? default : new(wire.Input, wire.CachedInput, wire.Output);
+
+    /// <summary>Converts the price to its wire format.</summary>
+    public ModelPrices ToWire() =>
+        new()
+        {
+            Input = Input,
+            CachedInput = CachedInput,
+            Output = Output,
+        };
 
     /// <summary>Returns the cost of a request. The sum is rounded up to a whole micro-unit once. Cached tokens are charged once, at their own price.</summary>
     public Amount GetCost(TokenUsage usage)

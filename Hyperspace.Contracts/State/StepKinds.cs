@@ -14,4 +14,7 @@ public static class StepKinds
 
     /// <summary>A step for a task. Its cost includes all of the subtasks.</summary>
     public const string Task = "task";
+
+    /// <summary>A model request. The step holds neither the prompt nor the response.</summary>
+    public const string Inference = "inference";
 }

@@ -64,7 +64,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             throw new RpcException(RpcStatus.DeadlineExceeded, "The deadline passed before the call started. The request was not sent.") { IsUnsent = true };
         }
 
-        deadline = deadline < options.MaxDeadline ? deadline : options.MaxDeadline;
+        deadline = deadline < options.GetMaxDeadline(method) ? deadline : options.GetMaxDeadline(method);
 
         // Background calls that synchronize peers are frequent and belong to no trace, so they get no activity.
         _activity = Activity.Current is null ? null : Libp2pTelemetry.Activities.StartActivity(method, ActivityKind.Client);

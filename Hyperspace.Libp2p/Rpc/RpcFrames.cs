@@ -94,7 +94,7 @@ internal static class RpcFrames
     /// <summary>Returns the time allowed for a request, capped at the maximum deadline.</summary>
     public static TimeSpan GetTimeout(Request request, RpcOptions options)
     {
-        var limit = options.MaxDeadline;
+        var limit = options.GetMaxDeadline(request.Method);
         return request.DeadlineMs == 0 || request.DeadlineMs > limit.TotalMilliseconds ? limit : TimeSpan.FromMilliseconds(request.DeadlineMs);
     }
 

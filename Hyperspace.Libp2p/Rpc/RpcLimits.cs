@@ -27,6 +27,9 @@ public static class RpcLimits
     /// </summary>
     public static readonly TimeSpan MaxDeadline = TimeSpan.FromMinutes(10);
 
+    /// <summary>The maximum time allowed for a call of a method in <see cref="RpcOptions.LongRunningMethods"/>.</summary>
+    public static readonly TimeSpan MaxLongRunningDeadline = TimeSpan.FromHours(1);
+
     /// <summary>The timeout for receiving the complete request after the caller opens the stream.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 

@@ -28,6 +28,9 @@ public sealed record RpcOptions
     /// </summary>
     public IReadOnlySet<string> RootTraceMethods { get; init; } = new HashSet<string>();
 
+    /// <summary>The methods whose calls may last up to <see cref="RpcLimits.MaxLongRunningDeadline"/> instead of <see cref="MaxDeadline"/>.</summary>
+    public IReadOnlySet<string> LongRunningMethods { get; init; } = new HashSet<string>();
+
     /// <summary>The methods that transfer bulk data in the background. They are never called over a limited circuit.</summary>
     public IReadOnlySet<string> BulkMethods { get; init; } = new HashSet<string>();
 
@@ -51,4 +54,6 @@ public sealed record RpcOptions
 
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;
+
+    internal TimeSpan GetMaxDeadline(string method) => LongRunningMethods.Contains(method) ? RpcLimits.MaxLongRunningDeadline : MaxDeadline;
 }

@@ -5,6 +5,9 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The limits on payment channels. The limits prevent one party from exhausting the other's resources or blocking it indefinitely.</summary>
 internal static class ChannelLimits
 {
+    /// <summary>The maximum number of streams of tools and models that this peer serves concurrently.</summary>
+    public const int MaxStreams = 256;
+
     /// <summary>
     /// The maximum number of channels, counted separately for outgoing and incoming channels. The limit exists because each channel adds an entry to a journal
     /// that is replayed in full at startup.
@@ -155,7 +158,7 @@ internal sealed record PayerTimeouts
     /// <summary>
     /// The time that the payer waits for a stream to end before it asks the payee about the payment. This value is longer than the maximum stream duration.
     /// </summary>
-    public TimeSpan StreamTimeout { get; init; } = TimeSpan.FromMinutes(11);
+    public TimeSpan StreamTimeout { get; init; } = TimeSpan.FromMinutes(61);
 
     /// <summary>
     /// The time that the payer waits for a sent voucher to be accepted or rejected. After that, the payer asks the payee for the voucher's status.

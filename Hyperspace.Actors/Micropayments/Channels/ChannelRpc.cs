@@ -19,6 +19,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="terms">The payment terms that this peer accepts, in order of preference.</param>
 /// <param name="escrows">The escrows in which this peer accepts funded channels.</param>
 /// <param name="identity">The identity of this peer, the payee.</param>
+/// <param name="streams">The running streams.</param>
 /// <param name="refunds">Whether failed calls are refunded.</param>
 /// <param name="time">The time provider.</param>
 internal sealed partial class ChannelRpc(
@@ -27,6 +28,7 @@ internal sealed partial class ChannelRpc(
     IReadOnlyList<PaymentTerms> terms,
     IEscrows escrows,
     PeerIdentity identity,
+    PaidStreams streams,
     bool refunds,
     TimeProvider time
 )
@@ -119,6 +121,7 @@ internal sealed partial class ChannelRpc(
     private async Task<Reply<ChannelStanding>> FindStatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         var id = ParseChannelId(query.ChannelId);
+        await streams.EndAsync(caller, id, query.RequestId).ConfigureAwait(false);
         object message = query.RequestId.Length > 0 ? new PayeeChannelCommands.Resolve(id, caller, query.RequestId) : new PayeeChannelCommands.Get(id, null);
         return await AskAsync<PayeeChannelView>(message, cancellationToken).ConfigureAwait(false) switch
         {
@@ -205,19 +208,16 @@ internal sealed partial class ChannelRpc(
                 .ConfigureAwait(false)
         );
 
-    private async Task<IMessage> CloseAsync(CloseChannel request, PayerId caller, CancellationToken cancellationToken) =>
-        request.Voucher is { } final
-            ? Reply(
-                await AskAsync<IPayeeChannelReply>(
-                        new PayeeChannelCommands.Close(ParseChannelId(final.ChannelId), caller, final)
-                        {
-                            CallRefundsMicro = request.HasCallRefundsMicro ? request.CallRefundsMicro : null,
-                        },
-                        cancellationToken
-                    )
-                    .ConfigureAwait(false)
-            )
-            : throw new RpcException(RpcStatus.InvalidArgument, "channel.close requires a final voucher for the amount spent.");
+    private async Task<IMessage> CloseAsync(CloseChannel request, PayerId caller, CancellationToken cancellationToken)
+    {
+        var final = request.Voucher ?? throw new RpcException(RpcStatus.InvalidArgument, "channel.close requires a final voucher for the amount spent.");
+        var close = new PayeeChannelCommands.Close(ParseChannelId(final.ChannelId), caller, final)
+        {
+            CallRefundsMicro = request.HasCallRefundsMicro ? request.CallRefundsMicro : null,
+        };
+        await streams.EndAsync(caller, close.ChannelId, requestId: null).ConfigureAwait(false);
+        return Reply(await AskAsync<IPayeeChannelReply>(close, cancellationToken).ConfigureAwait(false));
+    }
 
     private static VoucherPaymentReply Reply(VoucherPayment payment, Reply<IVoucherReply> result) =>
         result.Value switch

@@ -15,10 +15,8 @@ internal static class ToolLimits
     /// <summary>The maximum time that a tool may run if it is implemented by an agent connected to this peer. The caller polls for the result.</summary>
     public static readonly TimeSpan MaxAgentRunDuration = TimeSpan.FromDays(1);
 
-    /// <summary>
-    /// The maximum number of streaming calls that this peer serves concurrently. Each call keeps a tool running and has its own queue of tokens.
-    /// </summary>
-    public const int MaxStreams = 256;
+    /// <summary>The maximum number of models that one peer sells. Their descriptors must fit in its capability record.</summary>
+    public const int MaxModels = 64;
 
     /// <summary>
     /// The maximum number of tokens that a streaming tool has produced but that have not been sent to the caller yet. These tokens are wasted if the caller

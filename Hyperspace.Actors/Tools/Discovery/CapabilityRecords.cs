@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -39,6 +40,9 @@ internal sealed record PeerCapabilities(
 
     /// <summary>The peer's skills and agents, excluding invalid entries.</summary>
     public IReadOnlyList<DescribedCapability> Described { get; init; } = [];
+
+    /// <summary>The peer's models, excluding invalid entries.</summary>
+    public IReadOnlyList<ModelOffer> Models { get; init; } = [];
 
     /// <summary>Returns the tool with the given name, or null if the peer does not offer it.</summary>
     public ToolDefinition? Find(string name) => Tools.FirstOrDefault(t => t.Name == name);
@@ -73,7 +77,8 @@ internal static class CapabilityRecords
         IEnumerable<Multiaddr> addresses,
         IEnumerable<ToolDefinition> tools,
         IEnumerable<DescribedCapability> described,
-        ulong sequence
+        ulong sequence,
+        IEnumerable<ModelOffer>? models = null
     )
     {
         var others = described.ToList();
@@ -93,6 +98,7 @@ internal static class CapabilityRecords
                     Tags = { o.Tags },
                 }),
             },
+            Models = { (models ?? []).Select(model => model.ToWire()) },
             Binding = identity.Binding,
             Payment = GetPaymentTerms(identity, options),
             AgentVersion = options.AgentVersion,
@@ -192,6 +198,7 @@ internal static class CapabilityRecords
                 GetLiveUntil(envelope)
             )
             {
+                Models = [.. record.Models.Take(ToolLimits.MaxModels).Select(m => ModelOffer.FromWire(m, envelope.Audience)).OfType<ModelOffer>()],
                 Described =
                 [
                     .. record

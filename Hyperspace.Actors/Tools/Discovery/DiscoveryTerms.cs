@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Discovery;
@@ -20,15 +21,21 @@ internal static class DiscoveryTerms
         )
         .ToFrozenSet(StringComparer.Ordinal);
 
-    /// <summary>Returns a provider's terms: tags, the words of names, whole names, and then the most distinctive words of each description in turn.</summary>
-    public static IReadOnlyList<IndexKey> ForProvider(IEnumerable<ToolDefinition> tools, IEnumerable<DescribedCapability> described)
+    /// <summary>Returns a provider's terms: models, tags, the words of names, whole names, and then the most distinctive words of each description.</summary>
+    public static IReadOnlyList<IndexKey> ForProvider(
+        IEnumerable<ToolDefinition> tools,
+        IEnumerable<DescribedCapability> described,
+        IEnumerable<ModelOffer>? models = null
+    )
     {
         var offers = tools
             .Select(tool => (tool.Name, Tags: tool.Capabilities, tool.Description))
             .Concat(described.Select(other => (other.Name, other.Tags, other.Description)))
             .OrderBy(offer => offer.Name, StringComparer.Ordinal)
             .ToList();
-        var terms = Interleave(offers.Select(offer => offer.Tags.Select(GetPhrase)))
+        var terms = (models ?? [])
+            .SelectMany(model => (string[])[GetModelTerm(ModelOffer.Auto), GetModelTerm(model.Name)])
+            .Concat(Interleave(offers.Select(offer => offer.Tags.Select(GetPhrase))))
             .Concat(Interleave(offers.Select(offer => ByDistinctiveness(offer.Name))))
             .Concat(offers.Select(offer => GetPhrase(offer.Name)))
             .Concat(Interleave(offers.Select(offer => ByDistinctiveness(string.Join(' ', offer.Tags)))))
@@ -43,6 +50,9 @@ internal static class DiscoveryTerms
         var terms = tags.Select(GetPhrase).Concat(IsName(text) ? [GetPhrase(text)] : []).Concat(ByDistinctiveness(text));
         return GetKeys(terms, DiscoveryLimits.MaxQueryTerms);
     }
+
+    /// <summary>Returns the term of a search for a model's sellers. The name <see cref="ModelOffer.Auto"/> matches every seller of models.</summary>
+    public static IReadOnlyList<IndexKey> ForModel(string name) => GetKeys([GetModelTerm(name)], 1);
 
     /// <summary>Returns whether a query is a single word or identifier, which may be a tool's name.</summary>
     public static bool IsName(string query) => ToolDefinitionValidation.IsValidName(query);
@@ -65,6 +75,9 @@ internal static class DiscoveryTerms
     // The keys are sorted, so that they do not disclose the order of the words.
     private static List<IndexKey> GetKeys(IEnumerable<string> terms, int count) =>
         [.. terms.Distinct(StringComparer.Ordinal).Take(count).Select(term => IndexKey.For("term", term)).Order()];
+
+    // No word or tag contains an equals sign.
+    private static string GetModelTerm(string name) => $"model={name}";
 
     private static IEnumerable<string> GetWords(string text) => MatrixTerms.Tokenize(CapabilityIndex.SplitIdentifiers(text));
 

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Multiformats;
@@ -19,7 +20,7 @@ namespace Hyperspace.Actors.Tools.Discovery;
 internal sealed record SignedCapabilities(CapabilityRecord Content, ulong Sequence, SignedEnvelope Envelope, DateTimeOffset SignedAt)
 {
     /// <summary>Whether the record lists no capabilities.</summary>
-    public bool IsEmpty => Content.Tools.Count + Content.Others.Count == 0;
+    public bool IsEmpty => Content.Tools.Count + Content.Others.Count + Content.Models.Count == 0;
 }
 
 /// <summary>
@@ -68,7 +69,10 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
                 return [];
             }
 
-            var (now, terms) = (peer.Time.GetUtcNow(), DiscoveryTerms.ForProvider(GetTools(Audience.Public), GetDescribed(Audience.Public)));
+            var (now, terms) = (
+                peer.Time.GetUtcNow(),
+                DiscoveryTerms.ForProvider(GetTools(Audience.Public), GetDescribed(Audience.Public), GetModels(Audience.Public))
+            );
             if (terms.Count == 0 || (terms.SequenceEqual(_terms.Keys) && now - _terms.SignedAt < DiscoveryLimits.TermListInterval))
             {
                 return [update];
@@ -128,7 +132,15 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
         }
 
         // A change of another audience's tools must not cause a new record, which would also disclose that change.
-        var content = CapabilityRecords.Build(peer.Identity, peer.Options, addresses, GetTools(audience), GetDescribed(audience), sequence: 0);
+        var content = CapabilityRecords.Build(
+            peer.Identity,
+            peer.Options,
+            addresses,
+            GetTools(audience),
+            GetDescribed(audience),
+            sequence: 0,
+            GetModels(audience)
+        );
         var record = last is not null && last.Record.Content.Equals(content) ? last.Record : Seal(content, audience, now);
         _records[audience] = new Entry(record, tools, listed);
         return record;
@@ -150,6 +162,8 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     private IEnumerable<ToolDefinition> GetTools(Audience audience) => State.Tools.Values.Select(t => t.Definition).Where(t => IsListed(t.Audience, audience));
 
     private IEnumerable<DescribedCapability> GetDescribed(Audience audience) => State.Described.Values.Where(other => IsListed(other.Audience, audience));
+
+    private IEnumerable<ModelOffer> GetModels(Audience audience) => State.Models.Values.Select(m => m.Offer).Where(m => IsListed(m.Audience, audience));
 
     private bool IsListed(Audience capability, Audience record) => capability == record || (capability.IsPublic && !IsBroadcast);
 

@@ -177,6 +177,6 @@ internal sealed class ProviderSearch(
         bool IsCurrent(CachedCapabilities known, IEnumerable<IndexKey> matched) =>
             known.Record.LiveUntil > peer.Time.GetUtcNow()
             && ((peer.Time.GetUtcNow() - known.ReceivedAt).Duration() < DiscoveryLimits.RefreshInterval || isFollowed(known.Record.Peer))
-            && !matched.Except(DiscoveryTerms.ForProvider(known.Record.Tools, known.Record.Described)).Any();
+            && !matched.Except(DiscoveryTerms.ForProvider(known.Record.Tools, known.Record.Described, known.Record.Models)).Any();
     }
 }

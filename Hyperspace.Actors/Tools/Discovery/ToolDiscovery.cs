@@ -142,6 +142,18 @@ internal sealed class ToolDiscovery(
         return new ProvidersLoaded(nextChange.IsCompleted);
     }
 
+    /// <summary>Loads the missing records of trusted peers, and the records of the providers of some terms, unless that lookup is recent.</summary>
+    /// <param name="terms">The terms, or an empty list to send nothing to the index.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    public async Task LoadAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken)
+    {
+        var loaded = Task.WhenAll(WaitForTrustedAsync(), providers.IsRecent(terms) ? Task.CompletedTask : LookUpAsync(terms));
+        await loaded.WaitAsync(LoadTimeout, peer.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <inheritdoc cref="ProviderSearch.Refresh"/>
+    public void Refresh(IReadOnlyList<IndexKey> terms) => providers.Refresh(terms);
+
     private async Task LookUpAsync(IReadOnlyList<IndexKey> terms)
     {
         var startup = DiscoveryLimits.StartupWait - peer.Time.GetElapsedTime(_createdAt);

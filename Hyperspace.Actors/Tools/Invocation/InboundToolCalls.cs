@@ -41,12 +41,17 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
 
     /// <summary>Parses an RPC request and validates its size and request id.</summary>
     /// <exception cref="RpcException">The payload is too large, is malformed, or has an invalid request id.</exception>
-    public static TRequest Parse<TRequest>(ReadOnlyMemory<byte> payload, MessageParser<TRequest> parser, Func<TRequest, string> requestIdOf)
+    public static TRequest Parse<TRequest>(
+        ReadOnlyMemory<byte> payload,
+        MessageParser<TRequest> parser,
+        Func<TRequest, string> requestIdOf,
+        int maxBytes = MaxRequestBytes
+    )
         where TRequest : IMessage<TRequest>
     {
-        if (payload.Length > MaxRequestBytes)
+        if (payload.Length > maxBytes)
         {
-            throw new RpcException(RpcStatus.ResourceExhausted, $"The tool invocation exceeds {MaxRequestBytes} bytes.");
+            throw new RpcException(RpcStatus.ResourceExhausted, $"The tool invocation exceeds {maxBytes} bytes.");
         }
 
         try
@@ -156,18 +161,18 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     /// <summary>
     /// Returns the serialized, signed receipt that the calling peer needs in order to rate a tool call. The result is empty if nothing was paid.
     /// </summary>
-    public ByteString CreateReceiptBytes(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
+    public ByteString CreateReceiptBytes(PeerId payer, string requestId, ToolDefinition? tool, Amount paid) =>
         paid.IsZero ? ByteString.Empty : ByteString.CopyFrom(SealReceipt(payer, requestId, tool, paid).Bytes.Span);
 
     /// <summary>
     /// Signs the receipt for a paid call. The receipt's timestamp is the system time, because the payer checks the timestamp against its own clock.
     /// </summary>
-    public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
+    public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition? tool, Amount paid) =>
         Ratings.SealReceipt(
             peer.Identity,
             payer,
             requestId,
-            tool.Audience.IsPublic ? tool.Name : Ratings.HiddenToolName,
+            tool is { Audience.IsPublic: true } ? tool.Name : Ratings.HiddenToolName,
             paid,
             new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0)
         );
@@ -230,7 +235,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public ToolOutcome ReportServed(RegisteredTool tool, PayerId? caller, Amount price, ToolOutcome outcome)
     {
         ReportServed(
-            tool,
+            tool.Definition.Name,
             caller,
             outcome.Refund.IsEmpty ? price : Amount.Zero(price.Currency),
             TimeSpan.FromMicroseconds(outcome.DurationUs),
@@ -240,10 +245,14 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     }
 
     /// <summary>Logs a completed external call or stream and reports it to this peer's observers.</summary>
-    public void ReportServed(RegisteredTool tool, PayerId? caller, Amount earned, TimeSpan duration, string? error)
+    public void ReportServed(RegisteredTool tool, PayerId? caller, Amount earned, TimeSpan duration, string? error) =>
+        ReportServed(tool.Definition.Name, caller, earned, duration, error);
+
+    /// <summary>Logs a completed request for a tool or model, and reports it to this peer's observers.</summary>
+    public void ReportServed(string name, PayerId? caller, Amount earned, TimeSpan duration, string? error)
     {
-        log.RecordInbound(tool.Definition.Name, caller, earned, error, duration);
-        report(new CallServed(tool.Definition.Name, caller, earned, error is null, duration, error));
+        log.RecordInbound(name, caller, earned, error, duration);
+        report(new CallServed(name, caller, earned, error is null, duration, error));
     }
 
     /// <summary>Runs a streaming tool, writes its tokens to a queue and completes the queue. Returns the tool's error, or null on success.</summary>

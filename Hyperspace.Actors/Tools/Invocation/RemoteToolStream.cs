@@ -140,14 +140,6 @@ internal sealed class RemoteToolStream(
         var firstVoucherReply = await payment.BeginAsync(terms, binding).ConfigureAwait(false);
         if (firstVoucherReply.Value is not { } signed)
         {
-            if (firstVoucherReply.Refusal is { Code: ErrorCodes.PaymentPending })
-            {
-                // A voucher may have been signed, but it was never sent.
-                await Services
-                    .AskChannelAsync<PaymentStatus>(new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Refused))
-                    .ConfigureAwait(false);
-            }
-
             respond(await ReleaseAsync(firstVoucherReply.Refusal!).ConfigureAwait(false));
             return;
         }

@@ -208,6 +208,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             McpServerRemoved server => WithoutInactiveTools(server.Key) with { Servers = Servers.Remove(server.Key) },
             CapabilityDescribed described => this with { Described = Described.SetItem(described.Capability.Path, described.Capability) },
             CapabilityWithdrawn withdrawn => this with { Described = Described.Remove(withdrawn.Path) },
+            ModelAdded added => this with { Models = Models.SetItem(added.Model.Offer.Name, added.Model) },
+            ModelRemoved removed => this with { Models = Models.Remove(removed.Name) },
             _ => throw new ArgumentException($"{evt.GetType()} is not a tool registry event.", nameof(evt)),
         };
 

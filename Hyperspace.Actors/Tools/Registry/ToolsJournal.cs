@@ -5,6 +5,7 @@ using Hyperspace.Actors.Tools.Journal;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -26,6 +27,8 @@ internal static class ToolsJournal
             )
             .Map<CapabilityDescribed, DescribedEntry>("capability-described:1", e => ToEntry(e.Capability), m => new CapabilityDescribed(FromEntry(m)))
             .Map<CapabilityWithdrawn, WithdrawnEntry>("capability-withdrawn:1", e => new WithdrawnEntry { Path = e.Path }, m => new CapabilityWithdrawn(m.Path))
+            .Map<ModelAdded, SoldModelEntry>("model-added:1", e => ToEntry(e.Model), FromEntry)
+            .Map<ModelRemoved, ModelRemovedEntry>("model-removed:1", e => new ModelRemovedEntry { Name = e.Name }, m => new ModelRemoved(m.Name))
             .Map<ToolRegistryState, RegistrySnapshot>("tool-registry:1", ToSnapshot, FromSnapshot);
 
     private static RegistrySnapshot ToSnapshot(ToolRegistryState state) =>
@@ -36,6 +39,7 @@ internal static class ToolsJournal
             Described = { state.Described.Values.Select(ToEntry) },
             Withdrawn = { state.Withdrawn.Values.Select(ToEntry) },
             Unwanted = { state.Excluded },
+            Models = { state.Models.Values.Select(ToEntry) },
         };
 
     private static ToolRegistryState FromSnapshot(RegistrySnapshot snapshot)
@@ -43,6 +47,7 @@ internal static class ToolsJournal
         IEnumerable<IToolRegistryEvent> events =
         [
             .. snapshot.Servers.Select(FromEntry),
+            .. snapshot.Models.Select(FromEntry),
             .. snapshot.Tools.Select(t => new ToolAdded(FromEntry(t))),
             .. snapshot.Described.Select(d => new CapabilityDescribed(FromEntry(d))),
         ];
@@ -87,6 +92,33 @@ internal static class ToolsJournal
                 Hints = entry.Hints?.ToHints(),
             },
             new ToolProvider(entry.ProviderType, entry.ProviderConfiguration)
+        );
+
+    private static SoldModelEntry ToEntry(SoldModel model)
+    {
+        var entry = new SoldModelEntry
+        {
+            Offer = model.Offer.ToWire(),
+            Audience = model.Offer.Audience.Value,
+            BackendUrl = model.Backend.Url.AbsoluteUri,
+            BackendKind = (uint)model.Backend.Kind,
+            Concurrency = (uint)model.Concurrency,
+        };
+        if (model.Backend.ApiKey is { } key)
+        {
+            entry.BackendKey = key;
+        }
+
+        return entry;
+    }
+
+    private static ModelAdded FromEntry(SoldModelEntry entry) =>
+        new(
+            new SoldModel(
+                ModelOffer.FromWire(entry.Offer, new Audience(entry.Audience))!,
+                new BackendAddress(new Uri(entry.BackendUrl), (BackendKind)entry.BackendKind, entry.HasBackendKey ? entry.BackendKey : null),
+                (int)entry.Concurrency
+            )
         );
 
     private static DescribedEntry ToEntry(DescribedCapability described) =>

@@ -94,10 +94,10 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, HttpSessions sess
         CancellationToken cancellationToken
     )
     {
-        if (Volatile.Read(ref _running) >= ToolLimits.MaxStreams)
+        if (Volatile.Read(ref _running) >= ChannelLimits.MaxStreams)
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ToolLimits.MaxStreams} streams. Try again later.")
+                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ChannelLimits.MaxStreams} streams. Try again later.")
             );
         }
 

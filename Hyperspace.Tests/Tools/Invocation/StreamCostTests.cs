@@ -73,7 +73,12 @@ public sealed class StreamCostTests : LongTimeoutTestKit
         };
         var call = new RpcCall(ChannelPair.Payer.PeerId, RpcMethods.ToolStream, request.ToByteArray(), DateTimeOffset.MaxValue);
         var frames = new List<ToolStreamFrame>();
-        await foreach (var frame in new ToolStreamHandler(calls, registry, TimeProvider.System).StreamAsync(call, CancellationToken.None))
+        await foreach (
+            var frame in new ToolStreamHandler(calls, new PaidStreams(registry, TimeProvider.System), registry, TimeProvider.System).StreamAsync(
+                call,
+                CancellationToken.None
+            )
+        )
         {
             frames.Add(ToolStreamFrame.Parser.ParseFrom(frame.Span));
         }

@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Micropayments.Metering;
+namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// The limit on how much of a payment channel's balance one stream may spend. The limit is needed because other requests share that balance. The payer sends

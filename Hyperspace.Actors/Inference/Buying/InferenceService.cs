@@ -1,0 +1,201 @@
+using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Inference.Keys;
+using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Tools;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Inference.Buying;
+
+/// <summary>Routes each request to the best seller, and fails over to the next one until the first output. Later, text would repeat or change.</summary>
+internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, IKeyBudgets keys, ITrust trust, TimeProvider time) : IInference
+{
+    private readonly ModelRouter _router = new(trust.GetReputation, time);
+
+    public async Task<IReadOnlyList<ModelListing>> ListAsync(CancellationToken cancellationToken)
+    {
+        var tools = await runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
+        var directory = new ModelDirectory(tools);
+        await directory.SearchAsync(ModelOffer.Auto, cancellationToken).ConfigureAwait(false);
+        return
+        [
+            .. directory
+                .GetKnown()
+                .Where(seller => SellerFilter.IsAllowed(seller, tools.Services.Peer.Options.Models))
+                .Select(s => new ModelListing(s.Offer.Name, s.Id, s.Relation, s.Offer.Price, s.Offer.Features, s.Offer.ContextTokens))
+                .OrderBy(listing => listing.Model, StringComparer.Ordinal)
+                .ThenBy(listing => (listing.Relation, listing.Price.Input + listing.Price.Output)),
+        ];
+    }
+
+    public IAsyncEnumerable<ChatEvent> ChatAsync(ChatRequest request, InferenceOptions options, CancellationToken cancellationToken) =>
+        RunAsync(new ChatJob(request), options, cancellationToken);
+
+    public async Task<EmbeddingResult> EmbedAsync(EmbeddingRequest request, InferenceOptions options, CancellationToken cancellationToken)
+    {
+        var (job, model, vectors) = (new EmbeddingJob(request), request.Model, new List<float[]>());
+        var error = job.Validate();
+        await foreach (var evt in (error is null ? RunAsync(job, options, cancellationToken) : AsyncEnumerable.Empty<ChatEvent>()).ConfigureAwait(false))
+        {
+            switch (evt)
+            {
+                case ChatEvent.Started started:
+                    model = started.Model;
+                    break;
+                case EmbeddingVector vector:
+                    vectors.Add(vector.Values);
+                    break;
+                case ChatEvent.Finished finished when vectors.TrueForAll(vector => vector.Length == vectors[0].Length):
+                    return new EmbeddingResult.Completed(model, vectors, finished.Usage.Input) { CostMicro = finished.CostMicro };
+                case ChatEvent.Failed failed:
+                    error = failed.Error;
+                    break;
+            }
+        }
+
+        return new EmbeddingResult.Failed(error ?? ModelError.Unavailable("The seller returned vectors of different lengths."));
+    }
+
+    // Another seller rejects an invalid request too, unless its context is larger or it is this peer, which accepts larger requests.
+    private static bool MayFailOver(ModelError error) => error.Status is not (400 or 422) || error.Code == ModelError.ContextLengthExceeded;
+
+    // A rejection other than an outdated price would only be repeated.
+    private static bool MayRetry(ModelError error) => error.Status is 502 or 503 || error.Code == "price_changed";
+
+    private static async Task<(List<ModelSeller> Sellers, ModelError? Error)> FindSellersAsync(
+        ToolComponents tools,
+        ModelJob job,
+        string? pinned,
+        CancellationToken cancellationToken
+    )
+    {
+        var (directory, settings) = (new ModelDirectory(tools), tools.Services.Peer.Options.Models);
+        var found = SellerFilter.Select([.. directory.GetKnown()], job, pinned, settings);
+        if (found.Error is null)
+        {
+            // A stranger is never preferred to a trusted seller, so the index is not searched while there is one.
+            if (found.Sellers.TrueForAll(seller => seller.Relation == SellerRelation.Stranger))
+            {
+                directory.Refresh(job.Model);
+            }
+
+            return found;
+        }
+
+        await directory.SearchAsync(job.Model, cancellationToken).ConfigureAwait(false);
+        return SellerFilter.Select([.. directory.GetKnown()], job, pinned, settings);
+    }
+
+    private async IAsyncEnumerable<ChatEvent> RunAsync(ModelJob job, InferenceOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var tools = await runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
+        var failures = new List<(ModelSeller Seller, ModelError Error)>();
+        while (failures.Count < ModelRequestLimits.MaxAttempts)
+        {
+            var (sellers, notFound) = await FindSellersAsync(tools, job, options.Seller, cancellationToken).ConfigureAwait(false);
+            if (ChooseSeller(sellers, job, failures) is not { } seller)
+            {
+                yield return new ChatEvent.Failed(notFound is null || failures.Count > 0 ? failures[^1].Error : notFound);
+                yield break;
+            }
+
+            var budget = new RequestBudget(tools, keys, options, seller, job);
+            var call = seller.Record is null ? null : new RemoteModelCall(tools.Services, seller, job, budget);
+            var (started, firstOutput) = (time.GetTimestamp(), (TimeSpan?)null);
+            if (seller.Record is { } record && seller.Offer.Audience.IsPublic)
+            {
+                tools.Follower.OnUsed(record);
+            }
+
+            _router.AddLoad(seller, 1);
+            try
+            {
+                await foreach (var evt in (call?.RunAsync(cancellationToken) ?? RunOwnAsync(seller, job, budget, cancellationToken)).ConfigureAwait(false))
+                {
+                    if (evt is ChatEvent.Failed { Error: var error })
+                    {
+                        if (!budget.IsDenied && (error.Status >= 500 || error.Status is 402 or 429))
+                        {
+                            _router.OnFailed(seller);
+                        }
+
+                        if (firstOutput is null && !budget.IsDenied && MayFailOver(error))
+                        {
+                            failures.Add((seller, error));
+                            break;
+                        }
+                    }
+                    else if (firstOutput is null)
+                    {
+                        firstOutput = time.GetElapsedTime(started);
+                        yield return new ChatEvent.Started(seller.Offer.Name, seller.Id);
+                    }
+
+                    if (evt is ChatEvent.Finished finished)
+                    {
+                        _router.OnFinished(seller, job, firstOutput!.Value, time.GetElapsedTime(started) - firstOutput.Value, finished.Usage.Output);
+                    }
+
+                    yield return evt;
+                    if (evt is not ChatEvent.Output)
+                    {
+                        yield break;
+                    }
+                }
+            }
+            finally
+            {
+                _router.AddLoad(seller, -1);
+            }
+
+            if (seller is { Record: { } outdated, Offer.Audience.IsPublic: true } && failures[^1].Error.Code is "price_changed" or "not_found")
+            {
+                await tools.Fetcher.FetchAsync(outdated.Peer, cancellationToken).ConfigureAwait(false);
+            }
+        }
+
+        yield return new ChatEvent.Failed(failures[^1].Error);
+    }
+
+    /// <summary>Returns the best seller that was not tried yet, or else the best one whose only failure may be temporary.</summary>
+    private ModelSeller? ChooseSeller(List<ModelSeller> sellers, ModelJob job, List<(ModelSeller Seller, ModelError Error)> failures)
+    {
+        var ranked = _router.Rank(sellers, job);
+        return ranked.Find(seller => !failures.Exists(failure => failure.Seller.Key == seller.Key))
+            ?? ranked.Find(seller => failures.FindAll(failure => failure.Seller.Key == seller.Key) is [var only] && MayRetry(only.Error));
+    }
+
+    private async IAsyncEnumerable<ChatEvent> RunOwnAsync(
+        ModelSeller own,
+        ModelJob job,
+        RequestBudget budget,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var (model, free) = (host.Find(own.Offer.Name), Amount.MicroUsdc(0));
+        var error =
+            model is null ? new ModelError(404, "model_not_found", $"This peer no longer sells model '{own.Offer.Name}'.")
+            : await budget.ReserveAsync(free, free, channel: null).ConfigureAwait(false) is { } denied ? ModelError.From(denied)
+            : null;
+        if (error is not null)
+        {
+            yield return new ChatEvent.Failed(error);
+            yield break;
+        }
+
+        try
+        {
+            await foreach (var evt in host.RunAsync(model!, job, cancellationToken).ConfigureAwait(false))
+            {
+                error = (evt as ChatEvent.Failed)?.Error;
+                yield return evt;
+            }
+        }
+        finally
+        {
+            await budget.CompleteAsync(free, error).ConfigureAwait(false);
+        }
+    }
+}

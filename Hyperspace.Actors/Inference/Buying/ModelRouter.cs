@@ -1,0 +1,111 @@
+using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Inference.Buying;
+
+/// <summary>Ranks the sellers of a model, and learns from each request. This type is thread-safe and does no I/O.</summary>
+/// <param name="getReputation">A function that returns a peer's reputation, from 0 to 1.</param>
+/// <param name="time">The time provider.</param>
+internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvider time)
+{
+    // A cached prompt is several times faster, so a conversation moves only to a much better seller.
+    private const double AffinityDiscount = 0.2;
+    private const double NewMeasurementWeight = 0.3;
+
+    // Fewer tokens say too little about the speed of generation.
+    private const int MinMeasuredTokens = 8;
+
+    private readonly Lock _gate = new();
+    private readonly OrderedDictionary<(string Seller, string Model), SellerStatistics> _statistics = [];
+    private readonly OrderedDictionary<(string Model, int PrefixHash), (string Seller, string Model)> _conversations = [];
+    private readonly Dictionary<string, int> _inFlight = [];
+
+    /// <summary>
+    /// Orders sellers, best first. Sellers that can serve the job and have not failed recently come first, and trusted sellers precede strangers. The rest of
+    /// the order minimizes price² × expected duration × load ÷ reputation. An unmeasured seller counts as the fastest, so that it is tried.
+    /// </summary>
+    public List<ModelSeller> Rank(IReadOnlyList<ModelSeller> sellers, ModelJob job)
+    {
+        lock (_gate)
+        {
+            var now = time.GetUtcNow();
+            var fastest = sellers.Min(seller => _statistics.GetValueOrDefault(seller.Key)?.GetSeconds()) ?? 1;
+            var previous = job is ChatJob chat ? _conversations.GetValueOrDefault((job.Model, chat.Request.PrefixHash)) : default;
+            return
+            [
+                .. from seller in sellers
+                let statistics = _statistics.GetValueOrDefault(seller.Key)
+                let price = 1.0
+                    + seller.Offer.Price.GetCost(new TokenUsage(job.EstimatedInputTokens, 0, job is ChatJob ? ModelRequestLimits.BatchTokens : 0)).MicroUnits
+                let seconds = (statistics?.GetSeconds() ?? fastest) * (1 + _inFlight.GetValueOrDefault(seller.Id))
+                let reputation = seller.Relation == SellerRelation.Own ? 1 : Math.Max(getReputation(seller.Id), 0.01)
+                orderby !SellerFilter.CanServe(seller.Offer, job), now - statistics?.FailedAt < ModelRequestLimits.FailureCooldown, seller.Relation
+                    == SellerRelation.Stranger, price * price * seconds / reputation * (seller.Key == previous ? AffinityDiscount : 1)
+                select seller,
+            ];
+        }
+    }
+
+    /// <summary>Adds to the number of this peer's requests that a seller is serving.</summary>
+    public void AddLoad(ModelSeller seller, int change)
+    {
+        lock (_gate)
+        {
+            if ((_inFlight[seller.Id] = _inFlight.GetValueOrDefault(seller.Id) + change) == 0)
+            {
+                _inFlight.Remove(seller.Id);
+            }
+        }
+    }
+
+    /// <summary>Records that a seller failed or was busy.</summary>
+    public void OnFailed(ModelSeller seller) => Update(seller, statistics => statistics with { FailedAt = time.GetUtcNow() });
+
+    /// <summary>Records a complete response.</summary>
+    /// <param name="seller">The seller.</param>
+    /// <param name="job">The request.</param>
+    /// <param name="firstOutput">The time until the first output.</param>
+    /// <param name="generation">The time from the first output to the end.</param>
+    /// <param name="tokens">The number of output tokens.</param>
+    public void OnFinished(ModelSeller seller, ModelJob job, TimeSpan firstOutput, TimeSpan generation, long tokens)
+    {
+        Update(seller, old => new SellerStatistics(
+            Average(old.FirstOutputSeconds, firstOutput.TotalSeconds),
+            tokens < MinMeasuredTokens ? old.SecondsPerToken : Average(old.SecondsPerToken, generation.TotalSeconds / tokens)
+        ));
+        if (job is ChatJob chat)
+        {
+            lock (_gate)
+            {
+                Remember(_conversations, (job.Model, chat.Request.PrefixHash), seller.Key);
+            }
+        }
+    }
+
+    private static double Average(double? old, double value) => old + (NewMeasurementWeight * (value - old)) ?? value;
+
+    private static void Remember<TKey, TValue>(OrderedDictionary<TKey, TValue> recent, TKey key, TValue value)
+        where TKey : notnull
+    {
+        recent.Remove(key);
+        recent.Add(key, value);
+        if (recent.Count > ModelRequestLimits.MaxRouterEntries)
+        {
+            recent.RemoveAt(0);
+        }
+    }
+
+    private void Update(ModelSeller seller, Func<SellerStatistics, SellerStatistics> change)
+    {
+        lock (_gate)
+        {
+            Remember(_statistics, seller.Key, change(_statistics.GetValueOrDefault(seller.Key) ?? new SellerStatistics(null, null)));
+        }
+    }
+
+    private sealed record SellerStatistics(double? FirstOutputSeconds, double? SecondsPerToken, DateTimeOffset? FailedAt = null)
+    {
+        // The constant keeps differences that no user notices from outweighing load and reputation.
+        public double? GetSeconds() => 0.1 + FirstOutputSeconds + (ModelRequestLimits.BatchTokens * (SecondsPerToken ?? 0));
+    }
+}

@@ -1,0 +1,102 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Inference.Common;
+
+/// <summary>Converts the events of a model request to and from the frames of <c>model.request</c>.</summary>
+internal static class ModelFrames
+{
+    private const int MaxCodeLength = 64;
+    private const int MaxMessageLength = 2000;
+
+    public static ModelOutput ToWire(ChatEvent.Output output)
+    {
+        var wire = output switch
+        {
+            ChatEvent.Text text => new ModelOutput { Text = text.Value },
+            ChatEvent.Reasoning reasoning => new ModelOutput { Reasoning = reasoning.Value },
+            ChatEvent.ToolCall call => new ModelOutput { ToolCall = ToWire(call) },
+            _ => new ModelOutput { Vector = ByteString.CopyFrom(MemoryMarshal.AsBytes(((EmbeddingVector)output).Values.AsSpan())) },
+        };
+        if (((output as ChatEvent.Text)?.Logprobs ?? (output as ChatEvent.Reasoning)?.Logprobs) is { } logprobs)
+        {
+            wire.Logprobs = logprobs;
+        }
+
+        wire.Usage = ToWire(output.UsageSoFar);
+        return wire;
+    }
+
+    /// <summary>Converts a <see cref="ChatEvent.Finished"/> or <see cref="ChatEvent.Failed"/> event.</summary>
+    public static ModelEnded ToEnded(ChatEvent last) =>
+        last switch
+        {
+            ChatEvent.Finished finished => new ModelEnded { FinishReason = finished.Reason, Usage = ToWire(finished.Usage) },
+            ChatEvent.Failed { Error: var e } => new ModelEnded
+            {
+                Failure = new ModelFailure
+                {
+                    Status = (uint)e.Status,
+                    Code = e.Code,
+                    Message = e.Message,
+                },
+            },
+            _ => throw new ArgumentException($"{last.GetType().Name} does not end a stream.", nameof(last)),
+        };
+
+    /// <summary>Converts a seller's output, or returns null if it is malformed.</summary>
+    /// <param name="wire">The output.</param>
+    /// <param name="toolCalls">The number of tool calls that the response has begun so far.</param>
+    public static ChatEvent.Output? FromWire(ModelOutput wire, int toolCalls)
+    {
+        // The endpoints embed this JSON in their responses.
+        var logprobs = wire.HasLogprobs && UntrustedJson.Sanitize(wire.Logprobs) is ['[', ..] json ? JsonSerializer.Serialize(JsonElement.Parse(json)) : null;
+        return wire.OutputCase switch
+        {
+            ModelOutput.OutputOneofCase.Text => new ChatEvent.Text(wire.Text, logprobs),
+            ModelOutput.OutputOneofCase.Reasoning => new ChatEvent.Reasoning(wire.Reasoning, logprobs),
+            ModelOutput.OutputOneofCase.ToolCall => wire.ToolCall switch
+            {
+                { HasId: true, HasName: true } call when call.Index == toolCalls => new ChatEvent.ToolCall(toolCalls, call.Id, call.Name, call.Arguments),
+                var call when call.Index < toolCalls => new ChatEvent.ToolCall((int)call.Index, null, null, call.Arguments),
+                _ => null,
+            },
+            ModelOutput.OutputOneofCase.Vector
+                when MemoryMarshal.Cast<byte, float>(wire.Vector.Span).ToArray() is [_, ..] values && values.All(float.IsFinite) => new EmbeddingVector(values),
+            _ => null,
+        };
+    }
+
+    public static TokenUsage FromWire(ModelUsage? usage) => usage is null ? default : new(usage.Input, usage.CachedInput, usage.Output);
+
+    /// <summary>Converts a seller's failure. A status that would mislead the client, such as 401, becomes 502.</summary>
+    public static ModelError FromWire(ModelFailure failure) =>
+        new(
+            failure.Status is 400 or 402 or 404 or 413 or 422 or 429 or 503 or 504 ? (int)failure.Status : 502,
+            failure.Code.Length is > 0 and <= MaxCodeLength && failure.Code.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') ? failure.Code : "tool_failed",
+            Truncation.ToLength(failure.Message, MaxMessageLength)
+        );
+
+    private static ModelUsage ToWire(TokenUsage usage) =>
+        new()
+        {
+            Input = (uint)usage.Input,
+            CachedInput = (uint)usage.CachedInput,
+            Output = (uint)usage.Output,
+        };
+
+    private static ModelToolCall ToWire(ChatEvent.ToolCall call) =>
+        call is { Id: { } id, Name: { } name }
+            ? new()
+            {
+                Index = (uint)call.Index,
+                Id = id,
+                Name = name,
+                Arguments = call.Arguments,
+            }
+            : new() { Index = (uint)call.Index, Arguments = call.Arguments };
+}

@@ -1,0 +1,36 @@
+using Akka.Hosting;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Inference.Buying;
+using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Tools;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Actors.Inference;
+
+/// <summary>Extension methods that let a peer sell and buy model requests.</summary>
+internal static class InferenceExtensions
+{
+    /// <summary>Adds <see cref="IInference"/> and <see cref="IModelHost"/>. They are created on first use.</summary>
+    public static IServiceCollection AddInference(this IServiceCollection services) =>
+        services
+            .AddSingleton<ModelHost>()
+            .AddSingleton<IModelHost>(s => s.GetRequiredService<ModelHost>())
+            .AddSingleton<InferenceService>()
+            .AddSingleton<IInference>(s => s.GetRequiredService<InferenceService>());
+
+    /// <summary>Registers the actor <see cref="ActorKeys.Models"/>, and serves the RPC method <c>model.request</c>. Register the tools first.</summary>
+    public static AkkaConfigurationBuilder WithInference(this AkkaConfigurationBuilder builder) =>
+        builder.WithActors(
+            (system, registry, resolver) =>
+            {
+                var (tools, directory, time) = (registry.Get<ActorKeys.Tools>(), resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>());
+                registry.Register<ActorKeys.Models>(system.ActorOf(ActorProps.Create(() => new ModelsActor(tools, directory, time)), "models"));
+                var handler = new Lazy<ModelRequestHandler>(() => new(resolver.GetService<ToolsRuntime>().Components, resolver.GetService<ModelHost>()));
+                resolver.GetService<IRpc>().Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
+            }
+        );
+}

@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Tools.Registry;
+
+/// <summary>A model was registered. It replaces any model with the same name.</summary>
+internal sealed record ModelAdded(SoldModel Model) : IToolRegistryEvent;
+
+/// <summary>A model was removed.</summary>
+internal sealed record ModelRemoved(string Name) : IToolRegistryEvent;
+
+/// <summary>Registers the models that a command selected. Replies with <see cref="SoldModels"/> or a <see cref="Refusal"/>.</summary>
+/// <param name="Command">The user's command.</param>
+/// <param name="Models">The models as their backends describe them, without a price or an audience.</param>
+/// <param name="DefaultAudience">The audience of a new model that has no price.</param>
+internal sealed record AddModels(ModelCommands.Sell Command, IReadOnlyList<SoldModel> Models, Audience DefaultAudience)
+{
+    public override string ToString() => nameof(AddModels);
+}
+
+/// <content>The models that this peer sells. All models of a backend have the same concurrency, because they share its slots.</content>
+internal sealed partial record ToolRegistryState
+{
+    /// <summary>The models, keyed by name.</summary>
+    public ImmutableSortedDictionary<string, SoldModel> Models { get; init; } =
+        ImmutableSortedDictionary<string, SoldModel>.Empty.WithComparers(StringComparer.Ordinal);
+
+    /// <summary>Registers or replaces models. Repeating an identical registration has no effect.</summary>
+    public ToolDecision Decide(AddModels add)
+    {
+        var (command, names) = (add.Command, add.Models.Select(model => model.Offer.Name).ToList());
+        if (Models.Keys.Union(names).Count() > ToolLimits.MaxModels)
+        {
+            return ToolDecision.Refused(
+                ErrorCodes.TooLarge,
+                $"A peer sells at most {ToolLimits.MaxModels} models. Nothing was changed. Select models with --model, or run 'hyperspace models remove'."
+            );
+        }
+
+        if (command.Price is null && names.Find(name => Models.GetValueOrDefault(name) is { Offer.Price.IsZero: false }) is { } priced)
+        {
+            return ToolDecision.Refused(
+                ErrorCodes.InvalidParams,
+                $"'{priced}' already has a price, but this command has none. Nothing was changed. Pass --price-in and --price-out. A price of 0 makes it free."
+            );
+        }
+
+        var added = add.Models.Select(Complete).ToList();
+        var siblings = Models
+            .Values.Where(model => !names.Contains(model.Offer.Name))
+            .Select(model => model with { Concurrency = added.Find(other => other.Backend == model.Backend)?.Concurrency ?? model.Concurrency });
+        return new(
+            [.. added.Concat(siblings).Where(model => Models.GetValueOrDefault(model.Offer.Name) != model).Select(model => new ModelAdded(model))],
+            names,
+            null
+        );
+
+        SoldModel Complete(SoldModel model)
+        {
+            var price = command.Price ?? default;
+            var audience = command.Audience
+                ?? Models.GetValueOrDefault(model.Offer.Name)?.Offer.Audience
+                ?? (price.IsZero ? add.DefaultAudience : Audience.Public);
+
+            // A public model that loses its price must not become a free service for everyone by accident.
+            audience =
+                command.Audience is null
+                && price.IsZero
+                && Models.GetValueOrDefault(model.Offer.Name) is { Offer: { Price.IsZero: false, Audience.IsPublic: true } }
+                    ? add.DefaultAudience
+                    : audience;
+            return model with
+            {
+                Offer = model.Offer with { Price = price, Audience = audience },
+                Concurrency = command.Concurrency ?? Models.Values.FirstOrDefault(other => other.Backend == model.Backend)?.Concurrency ?? model.Concurrency,
+            };
+        }
+    }
+
+    /// <summary>Removes a model.</summary>
+    public ToolDecision Decide(ModelCommands.Remove command) =>
+        Models.ContainsKey(command.Name)
+            ? ToolDecision.Accepted(command.Name, new ModelRemoved(command.Name))
+            : ToolDecision.Refused(
+                ErrorCodes.NotFound,
+                $"This peer does not sell a model '{Truncation.ToLength(command.Name, ModelOffer.MaxNameLength)}'. Run 'hyperspace models list'."
+            );
+}
