@@ -44,9 +44,16 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
     /// <summary>Returns whether a string is a valid model name: printable, without leading or trailing spaces, and not <see cref="Auto"/>.</summary>
     public static bool IsValidName(string name) => name.Length is > 0 and <= MaxNameLength && name != Auto && name == name.Trim() && !name.Any(char.IsControl);
 
-    /// <summary>Returns the positive output limit to send to the backend. It never exceeds the context size.</summary>
+    /// <summary>Returns the positive output limit to send to the backend. The default leaves room for the prompt, because vLLM rejects a higher limit.</summary>
     public int GetMaxTokens(ChatRequest request) =>
-        ContextTokens > 0 ? Math.Min(request.MaxTokens ?? ContextTokens, ContextTokens) : request.MaxTokens ?? DefaultMaxTokens;
+        ContextTokens <= 0 ? request.MaxTokens ?? DefaultMaxTokens
+        : request.MaxTokens is { } limit ? Math.Min(limit, ContextTokens)
+        : (int)
+            Math.Clamp(
+                ContextTokens - (2 * request.EstimatedInputTokens),
+                Math.Min(ContextTokens, 1024),
+                Math.Max(1024, Math.Min(ContextTokens, 4 * DefaultMaxTokens))
+            );
 }
 
 /// <summary>A model that this peer sells, with the settings that only the seller knows.</summary>

@@ -1,0 +1,36 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Inference.Backends;
+
+/// <summary>Converts a model server's errors to errors for the buyer.</summary>
+internal static partial class BackendErrors
+{
+    private const int MaxMessageLength = 1000;
+
+    /// <summary>The error for a server that cannot be reached, or whose connection or output broke.</summary>
+    public static ModelError Broken { get; } =
+        ModelError.Unavailable("The seller's model server is unreachable, or its response broke off. Retry the request.");
+
+    /// <summary>Converts an error response. A fault of the request keeps its status and reason. Any other fault is the seller's, and discloses nothing.</summary>
+    public static ModelError From(int status, JsonElement body, BackendAddress address)
+    {
+        var error = body.At("error");
+        var reason = error.Text() ?? error.At("message").Text() ?? body.At("message").Text() ?? $"The model server returned status {status}.";
+        reason = reason.Replace(address.Url.Authority, "the backend", StringComparison.OrdinalIgnoreCase);
+        reason = Truncation.ToLength(address.ApiKey is { Length: > 0 } key ? reason.Replace(key, "***", StringComparison.Ordinal) : reason, MaxMessageLength);
+        return status switch
+        {
+            not (401 or 403) when TooLong().IsMatch(reason) => new(400, ModelError.ContextLengthExceeded, reason),
+            400 or 413 or 422 or 501 => new(status == 501 ? 400 : status, error.At("code").Text() ?? "invalid_params", reason),
+            404 => new(404, "model_not_found", reason),
+            429 => new(429, "rate_limited", reason),
+            _ => ModelError.Unavailable($"The seller's model server failed with status {status}."),
+        };
+    }
+
+    [GeneratedRegex("exceeds the (available )?context|maximum context length|too large to process", RegexOptions.IgnoreCase)]
+    private static partial Regex TooLong();
+}

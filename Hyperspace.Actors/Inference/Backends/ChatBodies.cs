@@ -1,0 +1,145 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Inference.Backends;
+
+/// <summary>Builds the body that a backend receives from a buyer's untrusted request.</summary>
+internal static class ChatBodies
+{
+    private static readonly string[] Samplers = ["temperature", "top_p", "top_k", "min_p", "seed", "presence_penalty", "frequency_penalty", "repeat_penalty"];
+
+    // Servers have further fields that override the token limit, select a slot or load an adapter.
+    private static readonly HashSet<string> AllowedFields =
+    [
+        .. Samplers,
+        .. "messages tools tool_choice parallel_tool_calls response_format stop logprobs top_logprobs logit_bias reasoning_effort".Split(' '),
+    ];
+
+    /// <summary>Returns the body for a backend, or the reason that the request is rejected.</summary>
+    public static (JsonObject? Body, ModelError? Error) Create(ChatRequest request, BackendKind kind)
+    {
+        var body = StrictJson.ParseNode(request.Body.Span)!.AsObject();
+        body.Select(field => field.Key).Where(name => !AllowedFields.Contains(name)).ToList().ForEach(name => body.Remove(name));
+        var contents = body["messages"].Objects().Select(message => message["content"]).Where(content => content is not null && content.Text() is null);
+        if (contents.Any(content => content is not JsonArray parts || !parts.All(IsAllowedPart)))
+        {
+            return (null, ModelError.Invalid("Invalid content: expected text, and images as base64 data: URLs. The seller does not fetch URLs or files."));
+        }
+
+        foreach (var message in body["messages"].Objects().Where(message => message["role"].Text() == "developer"))
+        {
+            message["role"] = "system";
+        }
+
+        RestrictTools(body);
+        body["model"] = request.Model;
+        body["stream"] = true;
+        if (kind == BackendKind.Ollama)
+        {
+            return (ToOllama(body, request.MaxTokens!.Value), null);
+        }
+
+        body["max_tokens"] = request.MaxTokens!.Value;
+        body["stream_options"] = new JsonObject { ["include_usage"] = true };
+        if (kind == BackendKind.LlamaCpp)
+        {
+            body["timings_per_token"] = true;
+        }
+
+        return (body, null);
+    }
+
+    private static bool IsAllowedPart(JsonNode? part) =>
+        part.At("type").Text() == "text" || (part.At("type").Text() == "image_url" && GetImage(part) is not null);
+
+    private static string? GetImage(JsonNode? part) =>
+        part.At("image_url").At("url").Text() is { } url && url.StartsWith("data:image/", StringComparison.Ordinal) && url.Split(";base64,", 2) is [_, var data]
+            ? data
+            : null;
+
+    // llama.cpp ignores a named tool_choice, and Ollama ignores every one. The model therefore sees only the tools that it may call.
+    private static void RestrictTools(JsonObject body)
+    {
+        if (body["tool_choice"].At("function").At("name").Text() is { } name && body["tools"] is JsonArray tools)
+        {
+            tools.RemoveAll(tool => tool.At("function").At("name").Text() != name);
+            body["tool_choice"] = "required";
+        }
+
+        if (body["tool_choice"].Text() == "none" || body["tools"] is not JsonArray { Count: > 0 })
+        {
+            Array.ForEach(["tools", "tool_choice", "parallel_tool_calls"], field => body.Remove(field));
+        }
+    }
+
+    // Ollama's /v1 endpoint silently drops the start of a long prompt, and so does its context shift.
+    private static JsonObject ToOllama(JsonObject chat, int maxTokens)
+    {
+        var options = new JsonObject(Samplers.Where(chat.ContainsKey).Select(name => KeyValuePair.Create(name, chat[name]?.DeepClone())))
+        {
+            ["num_predict"] = maxTokens,
+        };
+        if (chat["stop"] is { } stop)
+        {
+            options["stop"] = stop is JsonArray ? stop.DeepClone() : new JsonArray(stop.DeepClone());
+        }
+
+        var calls = chat["messages"].Objects().SelectMany(message => message["tool_calls"].Objects());
+        var toolNames = calls.ToLookup(call => call["id"].Text(), call => call["function"].At("name").Text());
+        var format = chat["response_format"];
+        return new JsonObject
+        {
+            ["model"] = chat["model"]!.DeepClone(),
+            ["messages"] = new JsonArray([.. chat["messages"].Objects().Select(message => ToOllama(message, toolNames))]),
+            ["tools"] = chat["tools"]?.DeepClone(),
+            ["format"] = format.At("json_schema").At("schema")?.DeepClone() ?? (format.At("type").Text() is "json_object" or "json_schema" ? "json" : null),
+
+            // Any other value fails on a model that cannot think, and models that can do so by default.
+            ["think"] = chat["reasoning_effort"].Text() == "none" ? false : null,
+            ["logprobs"] = chat["logprobs"]?.DeepClone(),
+            ["top_logprobs"] = chat["top_logprobs"]?.DeepClone(),
+            ["options"] = options,
+            ["truncate"] = false,
+            ["shift"] = false,
+        };
+    }
+
+    private static JsonObject ToOllama(JsonObject message, ILookup<string?, string?> toolNames) =>
+        new()
+        {
+            ["role"] = message["role"].Text(),
+            ["content"] = message["content"].Text() ?? string.Join('\n', message["content"].Objects().Select(part => part["text"].Text()).OfType<string>()),
+            ["images"] = new JsonArray([.. message["content"].Objects().Select(GetImage).OfType<string>().Select(image => (JsonNode)image)]),
+            ["thinking"] = (message["reasoning_content"] ?? message["reasoning"]).Text(),
+            ["tool_call_id"] = message["tool_call_id"].Text(),
+            ["tool_name"] = toolNames[message["tool_call_id"].Text()].LastOrDefault(),
+            ["tool_calls"] = new JsonArray([
+                .. message["tool_calls"]
+                    .Objects()
+                    .Select(call => new JsonObject
+                    {
+                        ["id"] = call["id"].Text(),
+                        ["function"] = new JsonObject
+                        {
+                            ["name"] = call["function"].At("name").Text(),
+                            ["arguments"] = ParseArguments(call["function"].At("arguments").Text()),
+                        },
+                    }),
+            ]),
+        };
+
+    // Ollama accepts only an object. An earlier call that the token limit cut off must not make the rest of the conversation fail.
+    private static JsonObject ParseArguments(string? arguments)
+    {
+        try
+        {
+            return StrictJson.ParseNode(arguments ?? "{}") as JsonObject ?? [];
+        }
+        catch (JsonException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using System.Text.Json;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Inference.Backends;
+
+/// <summary>Converts the lines of a chat completions stream, or of Ollama's <c>/api/chat</c> stream, to events. It does no I/O.</summary>
+/// <param name="estimatedInputTokens">The input count to report if the server reports none.</param>
+internal sealed class ChatStreamParser(long estimatedInputTokens)
+{
+    private readonly List<(long Index, string? Id)> _calls = [];
+    private TokenUsage _soFar;
+    private TokenUsage? _usage;
+    private string? _finishReason;
+
+    /// <summary>The error that the server sent within the stream, or null.</summary>
+    public JsonElement? Error { get; private set; }
+
+    /// <summary>Returns the event for the end of the stream. A stream without a finish reason is broken, however it ended.</summary>
+    public ChatEvent End() =>
+        _finishReason is null
+            ? new ChatEvent.Failed(ModelError.Unavailable("The model's response ended without a finish reason, so it is incomplete. Retry the request."))
+            : new ChatEvent.Finished(
+                _finishReason is "length" or "content_filter" ? _finishReason
+                    : _calls.Count > 0 ? "tool_calls"
+                    : "stop",
+                _usage is { } usage ? usage with { Output = Math.Max(usage.Output, _soFar.Output) }
+                    : _soFar.Input > 0 ? _soFar
+                    : _soFar with { Input = estimatedInputTokens }
+            );
+
+    /// <summary>Adds the events of one line to a list. Lines that hold no JSON object, such as comments and <c>[DONE]</c>, are ignored.</summary>
+    /// <exception cref="JsonException">The line is malformed.</exception>
+    public void Read(ReadOnlyMemory<byte> line, List<ChatEvent.Output> events)
+    {
+        line = (line.Span.StartsWith("data:"u8) ? line[5..] : line).TrimStart((byte)' ');
+        if (!line.Span.StartsWith("{"u8))
+        {
+            return;
+        }
+
+        using var document = StrictJson.Parse(line);
+        var chunk = document.RootElement;
+        Error = chunk.At("error").ValueKind is JsonValueKind.Object or JsonValueKind.String ? chunk.Clone() : Error;
+        if (chunk.At("message") is { ValueKind: JsonValueKind.Object } message)
+        {
+            ReadDelta(message, chunk.At("logprobs"), default, events);
+            if (chunk.At("done").ValueKind == JsonValueKind.True)
+            {
+                (_finishReason, _usage) = (chunk.At("done_reason").Text(), new(chunk.At("prompt_eval_count").Count(), 0, chunk.At("eval_count").Count()));
+            }
+
+            return;
+        }
+
+        var (choice, usage) = (chunk.At("choices").Items().FirstOrDefault(), chunk.At("usage"));
+        ReadDelta(choice.At("delta"), choice.At("logprobs").At("content"), chunk.At("timings"), events);
+        _finishReason = choice.At("finish_reason").Text() is { Length: > 0 } and not ("error" or "abort") and var reason ? reason : _finishReason;
+        if (usage.ValueKind == JsonValueKind.Object)
+        {
+            _usage = new(
+                usage.At("prompt_tokens").Count(),
+                usage.At("prompt_tokens_details").At("cached_tokens").Count(),
+                usage.At("completion_tokens").Count()
+            );
+        }
+    }
+
+    private void ReadDelta(JsonElement delta, JsonElement logprobs, JsonElement timings, List<ChatEvent.Output> events)
+    {
+        // A chunk holds at least one token, so counting chunks gives a lower bound. Only llama.cpp reports running counts.
+        var cached = timings.At("cache_n").Count();
+        var usage =
+            timings.ValueKind == JsonValueKind.Object
+                ? new TokenUsage(cached + timings.At("prompt_n").Count(), cached, timings.At("predicted_n").Count())
+                : _soFar with
+                {
+                    Output = _soFar.Output + 1,
+                };
+        var (before, probabilities) = (events.Count, logprobs.ValueKind == JsonValueKind.Array ? logprobs.GetRawText() : null);
+        var text = delta.At("content").Text() ?? "";
+        if ((delta.At("reasoning_content").Text() ?? delta.At("reasoning").Text() ?? delta.At("thinking").Text()) is { Length: > 0 } reasoning)
+        {
+            events.Add(new ChatEvent.Reasoning(reasoning, text.Length > 0 ? null : probabilities) { UsageSoFar = usage });
+        }
+
+        if (text.Length > 0 || (probabilities is { Length: > 2 } && events.Count == before))
+        {
+            events.Add(new ChatEvent.Text(text, probabilities) { UsageSoFar = usage });
+        }
+
+        foreach (var call in delta.At("tool_calls").Items())
+        {
+            events.Add(ReadToolCall(call) with { UsageSoFar = usage });
+        }
+
+        _soFar = events.Count > before ? usage : _soFar;
+    }
+
+    // Some servers give every parallel call the index 0, so a new ID also begins a new call. Ollama sends each call whole, with an object as its arguments.
+    private ChatEvent.ToolCall ReadToolCall(JsonElement call)
+    {
+        var (function, index, id) = (call.At("function"), call.At("index").Count(), call.At("id").Text() is { Length: > 0 } given ? given : null);
+        var isWhole = function.At("arguments").ValueKind == JsonValueKind.Object;
+        var arguments = isWhole ? function.At("arguments").GetRawText() : function.At("arguments").Text() ?? "";
+        if (!isWhole && _calls.FindLastIndex(known => known.Index == index && (id is null || id == known.Id)) is >= 0 and var position)
+        {
+            return new(position, null, null, arguments);
+        }
+
+        _calls.Add((index, id));
+        return new(_calls.Count - 1, id ?? $"call_{Guid.CreateVersion7():N}", function.At("name").Text() ?? "", arguments);
+    }
+}

@@ -1,0 +1,183 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net.Http.Headers;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Inference.Backends;
+
+/// <summary>The client of a model server. Microsoft.Extensions.AI is not used here, because it drops running token counts and unknown fields.</summary>
+internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time) : IModelBackend
+{
+    // A redirect could send the key to another host. Draining a response would keep the server generating for a buyer that has left.
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            MaxResponseDrainSize = 0,
+            ConnectTimeout = BackendLimits.QueryTimeout,
+        }
+    )
+    {
+        Timeout = Timeout.InfiniteTimeSpan,
+        MaxResponseContentBufferSize = BackendLimits.MaxResponseBytes,
+    };
+
+    private bool IsOllama => address.Kind == BackendKind.Ollama;
+
+    public Task<Reply<IReadOnlyList<BackendModel>>> ListAsync(CancellationToken cancellationToken) => ModelBackends.ListAsync(this, address, cancellationToken);
+
+    /// <summary>Sends a GET request, or a POST request if there is a body. Returns the status, which is 0 if the server did not respond, and any JSON.</summary>
+    public async Task<(int Status, JsonElement Body)> QueryAsync(string path, JsonObject? body, CancellationToken cancellationToken, TimeSpan? timeout = null)
+    {
+        using var timer = new CancellationTokenSource(timeout ?? BackendLimits.QueryTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
+        try
+        {
+            using var response = await SendAsync(path, body, linked.Token).ConfigureAwait(false);
+            return ((int)response.StatusCode, await ReadJsonAsync(response, linked.Token).ConfigureAwait(false));
+        }
+        catch (Exception e) when (IsBroken(e, cancellationToken))
+        {
+            return default;
+        }
+    }
+
+    public async IAsyncEnumerable<ChatEvent> ChatAsync(ChatRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (body, error) = ChatBodies.Create(request, address.Kind);
+        var (parser, events) = (new ChatStreamParser(request.EstimatedInputTokens), new List<ChatEvent.Output>());
+        using var idle = new CancellationTokenSource(BackendLimits.IdleTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(idle.Token, cancellationToken);
+        HttpResponseMessage? response = null;
+        PipeReader? reader = null;
+        try
+        {
+            for (var hasMore = error is null; hasMore; events.Clear())
+            {
+                try
+                {
+                    response ??= await SendAsync(IsOllama ? "api/chat" : "v1/chat/completions", body, linked.Token).ConfigureAwait(false);
+                    if (!response.IsSuccessStatusCode)
+                    {
+                        error = BackendErrors.From((int)response.StatusCode, await ReadJsonAsync(response, linked.Token).ConfigureAwait(false), address);
+                        break;
+                    }
+
+                    reader ??= PipeReader.Create(await response.Content.ReadAsStreamAsync(linked.Token).ConfigureAwait(false));
+                    hasMore = ReadLines(reader, await reader.ReadAsync(linked.Token).ConfigureAwait(false), parser, events) && parser.Error is null;
+                    idle.CancelAfter(BackendLimits.IdleTimeout);
+                }
+                catch (Exception e) when (IsBroken(e, cancellationToken))
+                {
+                    (error, hasMore) = (BackendErrors.Broken, false);
+                }
+
+                foreach (var output in events)
+                {
+                    yield return output;
+                }
+            }
+        }
+        finally
+        {
+            await (reader?.CompleteAsync() ?? default).ConfigureAwait(false);
+            response?.Dispose();
+        }
+
+        error ??= parser.Error is { } sent
+            ? BackendErrors.From(sent.At("error").At("code").Count() is > 0 and var status ? (int)status : 500, sent, address)
+            : null;
+        yield return error is null ? parser.End() : new ChatEvent.Failed(error);
+    }
+
+    public async Task<EmbeddingResult> EmbedAsync(EmbeddingRequest request, CancellationToken cancellationToken)
+    {
+        var body = new JsonObject { ["model"] = request.Model, ["input"] = new JsonArray([.. request.Inputs.Select(text => (JsonNode)text)]) };
+        body[IsOllama ? "truncate" : "encoding_format"] = IsOllama ? false : "float";
+        if (request.Dimensions is { } dimensions)
+        {
+            body["dimensions"] = dimensions;
+        }
+
+        var (status, json) = await QueryAsync(IsOllama ? "api/embed" : "v1/embeddings", body, cancellationToken, BackendLimits.IdleTimeout)
+            .ConfigureAwait(false);
+        var arrays = IsOllama
+            ? json.At("embeddings").Items()
+            : json.At("data").Items().OrderBy(item => item.At("index").Count()).Select(item => item.At("embedding"));
+        var vectors = arrays
+            .Select(array => array.Items().Select(value => value.ValueKind == JsonValueKind.Number ? (float)value.GetDouble() : float.NaN).ToArray())
+            .ToList();
+        var error =
+            status != 200
+                ? status == 0
+                    ? BackendErrors.Broken
+                    : BackendErrors.From(status, json, address)
+                : vectors.Count != request.Inputs.Count || vectors.Exists(v => v.Length == 0 || v.Length != vectors[0].Length || !v.All(float.IsFinite))
+                    ? BackendErrors.Broken
+                    : request.Dimensions is { } wanted && wanted != vectors[0].Length
+                        ? ModelError.Invalid($"The model returns {vectors[0].Length} dimensions, not {wanted}. Omit dimensions.")
+                        : null;
+        var tokens = (IsOllama ? json.At("prompt_eval_count") : json.At("usage").At("prompt_tokens")).Count();
+        return error is null ? new EmbeddingResult.Completed(request.Model, vectors, tokens) : new EmbeddingResult.Failed(error);
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private static bool IsBroken(Exception e, CancellationToken caller)
+    {
+        return e is HttpRequestException or IOException or JsonException or ObjectDisposedException
+            || (e is OperationCanceledException && !caller.IsCancellationRequested);
+    }
+
+    /// <summary>Parses the complete lines, so that a character that two reads split stays whole. Returns false at the end of the stream.</summary>
+    private static bool ReadLines(PipeReader reader, ReadResult read, ChatStreamParser parser, List<ChatEvent.Output> events)
+    {
+        var lines = new SequenceReader<byte>(read.Buffer);
+        while (parser.Error is null && lines.TryReadTo(out ReadOnlySequence<byte> line, (byte)'\n'))
+        {
+            parser.Read(line.IsSingleSegment ? line.First : line.ToArray(), events);
+        }
+
+        if (read.IsCompleted)
+        {
+            parser.Read(lines.UnreadSequence.ToArray(), events);
+        }
+
+        var remaining = lines.Remaining;
+        reader.AdvanceTo(lines.Position, read.Buffer.End);
+        return remaining <= BackendLimits.MaxLineBytes ? !read.IsCompleted : throw new JsonException("A line of the stream is too long.");
+    }
+
+    // An error page from a proxy is no JSON, and its status is still useful.
+    private static async Task<JsonElement> ReadJsonAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        await response.Content.LoadIntoBufferAsync(BackendLimits.MaxResponseBytes, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            using var document = StrictJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false));
+            return document.RootElement.Clone();
+        }
+        catch (JsonException)
+        {
+            return default;
+        }
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(string path, JsonObject? body, CancellationToken cancellationToken)
+    {
+        // Only an OpenAI-compatible server has its API version in its URL, which need not be /v1.
+        using var request = new HttpRequestMessage(
+            body is null ? HttpMethod.Get : HttpMethod.Post,
+            new Uri(address.Url, address.Kind == BackendKind.OpenAiCompatible ? path[3..] : path)
+        );
+        request.Headers.Authorization = address.ApiKey is null ? null : new AuthenticationHeaderValue("Bearer", address.ApiKey);
+        request.Content = body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+        return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+    }
+}
