@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -9,6 +10,7 @@ using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Host.Endpoints.A2a;
 using Hyperspace.Host.Endpoints.AgentProtocol;
 using Hyperspace.Host.Endpoints.Dashboard;
+using Hyperspace.Host.Endpoints.Inference;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,8 +20,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// The local API's HTTP endpoints: POST <c>/rpc</c>, WebSocket <c>/ws</c>, and GET <c>/metrics</c>, <c>/healthz</c> and <c>/readyz</c>. They are served on
-/// loopback only.
+/// The local API's HTTP endpoints: POST <c>/rpc</c>, WebSocket <c>/ws</c>, GET <c>/metrics</c>, <c>/healthz</c> and <c>/readyz</c>, and the model API
+/// under <c>/v1</c>. They are served on loopback only.
 /// </summary>
 internal static class ApiServer
 {
@@ -53,6 +55,8 @@ internal static class ApiServer
         app.MapGet(MetricsEndpoint.Path, context => context.RequestServices.GetRequiredService<MetricsEndpoint>().ServeAsync(context));
         app.MapPost("/rpc", context => ServePostAsync(context, dispatcher.Value, stopping));
         app.Map("/ws", ServeSocketAsync);
+        var models = ResolveLazily<ModelApiEndpoint>(app);
+        app.Map($"{ModelApiEndpoint.BasePath}/{{**path}}", context => models.Value.ServeAsync(context));
     }
 
     private static Lazy<T> ResolveLazily<T>(WebApplication app)
@@ -165,8 +169,8 @@ internal static class ApiServer
             return header["Bearer ".Length..].Trim();
         }
 
-        // LangGraph clients send their key in this header.
-        if (request.Path.StartsWithSegments(AgentProtocolEndpoint.BasePath))
+        // LangGraph and Anthropic clients send their key in this header.
+        if (request.Path.StartsWithSegments(AgentProtocolEndpoint.BasePath) || request.Path.StartsWithSegments(ModelApiEndpoint.BasePath))
         {
             return request.Headers["X-Api-Key"].ToString();
         }
@@ -184,6 +188,17 @@ internal static class ApiServer
 
     private static Task WriteErrorAsync(HttpContext context, HttpStatusCode status, string message)
     {
+        if (context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath))
+        {
+            var code = status switch
+            {
+                HttpStatusCode.Unauthorized => "invalid_api_key",
+                HttpStatusCode.Forbidden => "operation_denied",
+                _ => "unavailable",
+            };
+            return ModelApiEndpoint.SendErrorAsync(context, new ModelError((int)status, code, message));
+        }
+
         context.Response.StatusCode = (int)status;
         return context.Response.WriteAsJsonAsync(new JsonObject { ["error"] = message });
     }

@@ -20,6 +20,7 @@ using Hyperspace.Host.Endpoints.A2a;
 using Hyperspace.Host.Endpoints.AgentProtocol;
 using Hyperspace.Host.Endpoints.Dashboard;
 using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Host.Endpoints.Inference;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Host.Endpoints.Pay;
 using Hyperspace.Host.Endpoints.Remoting;
@@ -319,6 +320,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddDashboard();
         builder.Services.AddMcpEndpoint();
         builder.Services.AddSingleton<HookResponder>();
+        builder.Services.AddSingleton<ModelApiEndpoint>();
         builder.Services.AddA2aEndpoint();
         builder.Services.AddAgentProtocol();
         configureServices?.Invoke(builder.Services);

@@ -1,0 +1,112 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Host.Common;
+using static Hyperspace.Host.Endpoints.Inference.ChatRequestBuilder;
+
+namespace Hyperspace.Host.Endpoints.Inference;
+
+/// <summary>Translates a request of Anthropic's Messages API to a chat completions request.</summary>
+internal static partial class MessagesTranslator
+{
+    /// <exception cref="ModelRequestException">The request is invalid, or has content that the chat API cannot express.</exception>
+    public static ChatRequest Translate(JsonElement body)
+    {
+        var chat = new ChatRequestBuilder(body);
+        chat.Copy("model", "max_tokens", "temperature", "top_p", "top_k");
+        chat.Set("stop", ToNode(body.FindMember("stop_sequences")));
+        chat.Set("reasoning_effort", body.FindMember("thinking")?.FindString("type") == "disabled" ? "none" : null);
+        if ((body.FindMember("output_config")?.FindMember("format") ?? body.FindMember("output_format")) is { ValueKind: JsonValueKind.Object } format)
+        {
+            chat.RequireSchema(format);
+        }
+
+        chat.AddContent("system", ReadParts(body.FindMember("system")).Select(part => part with { Value = BillingHeader().Replace(part.Value, "") }));
+        foreach (var message in body.FindMember("messages").EnumerateItems())
+        {
+            AddMessage(chat, message.FindString("role"), message.FindMember("content"));
+        }
+
+        AddTools(chat, body);
+        return chat.Build();
+    }
+
+    private static void AddMessage(ChatRequestBuilder chat, string? role, JsonElement? content)
+    {
+        if (content?.ValueKind != JsonValueKind.Array)
+        {
+            chat.AddContent(role, ReadParts(content));
+        }
+
+        foreach (var block in content.EnumerateItems())
+        {
+            switch (block.FindString("type"))
+            {
+                case "thinking":
+                    chat.AddReasoning(RequireString(block, "thinking"));
+                    break;
+                case "tool_use":
+                    chat.AddCall(RequireString(block, "id"), RequireString(block, "name"), block.FindMember("input")?.GetRawText() ?? "{}");
+                    break;
+                case "tool_result":
+                    var result = ReadParts(block.FindMember("content"));
+                    chat.AddResult(RequireString(block, "tool_use_id"), block.IsTrue("is_error") ? result.Prepend(new PromptPart("The tool failed.")) : result);
+                    break;
+                case not "text" when role == "assistant":
+                    // Redacted thinking and the traces of hosted tools are meaningless to another model.
+                    break;
+                default:
+                    chat.AddContent(role, ReadBlock(block));
+                    break;
+            }
+        }
+    }
+
+    private static IEnumerable<PromptPart> ReadParts(JsonElement? content) =>
+        content?.ValueKind switch
+        {
+            JsonValueKind.String => [new(content.Value.GetString()!)],
+            JsonValueKind.Array or JsonValueKind.Null or null => content.EnumerateItems().SelectMany(ReadBlock),
+            _ => throw ModelRequestException.Invalid("Invalid content: expected a string or an array of blocks."),
+        };
+
+    private static IEnumerable<PromptPart> ReadBlock(JsonElement block)
+    {
+        var source = block.FindMember("source") ?? default;
+        return (block.FindString("type"), source.FindString("type")) switch
+        {
+            ("text", _) => [new(RequireString(block, "text"))],
+            ("image", "base64") => [new($"data:{RequireString(source, "media_type")};base64,{RequireString(source, "data")}", IsImage: true)],
+            ("image", "url") => [new(RequireString(source, "url"), IsImage: true)],
+            ("document", "text") => [new(RequireString(source, "data"))],
+            ("document", "content") => ReadParts(source.FindMember("content")),
+            ("search_result", _) => ReadParts(block.FindMember("content")),
+            ("tool_reference", _) => [new($"The tool {RequireString(block, "tool_name")} is available.")],
+            var (type, _) => throw ModelRequestException.Invalid($"Unsupported content block '{type}'. Send text, or an image as base64 data or a URL."),
+        };
+    }
+
+    private static void AddTools(ChatRequestBuilder chat, JsonElement body)
+    {
+        // Tools of other types, such as web search, are defined or hosted by Anthropic.
+        foreach (var tool in body.FindMember("tools").EnumerateItems().Where(tool => tool.FindString("type") is null or "custom"))
+        {
+            chat.AddTool(RequireString(tool, "name"), tool.FindString("description"), ToNode(tool.FindMember("input_schema")), tool.IsTrue("strict"));
+        }
+
+        var choice = body.FindMember("tool_choice") ?? default;
+        chat.Set("parallel_tool_calls", choice.IsTrue("disable_parallel_tool_use") ? false : null);
+        if (choice.FindString("type") is var type && type == "tool")
+        {
+            chat.RequireTool(choice.FindString("name"));
+        }
+        else
+        {
+            chat.Set("tool_choice", type == "any" ? "required" : type);
+        }
+    }
+
+    // Claude Code starts its system prompt with this line. It changes between requests, which would defeat the backend's prompt cache.
+    [GeneratedRegex(@"\Ax-anthropic-billing-header:[^\n]*\n*")]
+    private static partial Regex BillingHeader();
+}

@@ -1,0 +1,173 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Host.Common;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Hosting;
+
+namespace Hyperspace.Host.Endpoints.Inference;
+
+/// <summary>Serves OpenAI's and Anthropic's model APIs under <c>/v1</c> on the local API. The caller has already authorized the request.</summary>
+internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, IHostApplicationLifetime lifetime)
+{
+    /// <summary>The path below which the APIs are served.</summary>
+    public const string BasePath = "/v1";
+
+    /// <summary>The header that names the session whose budget and guards apply.</summary>
+    public const string SessionHeader = "Hyperspace-Session";
+
+    /// <summary>The key in <see cref="HttpContext.Items"/> of the ID of the inference key that authorized the request.</summary>
+    public const string KeyIdItem = "InferenceKeyId";
+
+    private const string ModelPath = "/v1/models/";
+
+    private readonly ResponseStore _responses = new();
+
+    /// <summary>Sends an error in the shape of the API that was called.</summary>
+    public static Task SendErrorAsync(HttpContext context, ModelError error)
+    {
+        var isAnthropic = context.Request.Path.StartsWithSegments("/v1/messages") || context.Request.Headers.ContainsKey("anthropic-version");
+        return ChatResponder.SendJsonAsync(context, error.Status, isAnthropic ? error.ToAnthropicJson() : error.ToOpenAiJson());
+    }
+
+    public async Task ServeAsync(HttpContext context)
+    {
+        // A stopping server waits for open requests, and a response can take minutes.
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
+        try
+        {
+            await RouteAsync(context, ended.Token);
+        }
+        catch (ModelRequestException e)
+        {
+            await SendErrorAsync(context, e.Error);
+        }
+        catch (OperationCanceledException) when (ended.IsCancellationRequested)
+        {
+            await SendErrorAsync(context, ChatResponder.Stopping);
+        }
+    }
+
+    private static Task SendAsync(HttpContext context, JsonObject body) => ChatResponder.SendJsonAsync(context, StatusCodes.Status200OK, body);
+
+    private static string CreateId() => RandomNumberGenerator.GetHexString(32, lowercase: true);
+
+    private static InferenceOptions GetOptions(HttpContext context)
+    {
+        string? GetHeader(string name) => context.Request.Headers[name].ToString() is { Length: > 0 } value ? value : null;
+        return new InferenceOptions
+        {
+            SessionId = GetHeader(SessionHeader),
+            Seller = GetHeader(ChatResponder.SellerHeader),
+            KeyId = (string?)context.Items[KeyIdItem],
+        };
+    }
+
+    private static async Task<JsonDocument> ReadBodyAsync(HttpContext context, CancellationToken cancellationToken)
+    {
+        context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = ChatRequest.MaxBytes + RequestBody.MaxDiscardedBytes;
+        var (body, status) = await RequestBody.ReadAsync(context.Request, ChatRequest.MaxBytes, cancellationToken);
+        if (body is null)
+        {
+            throw new ModelRequestException(
+                (int)status == StatusCodes.Status413PayloadTooLarge
+                    ? new ModelError((int)status, "too_large", $"The request body exceeds {ChatRequest.MaxBytes} bytes. Send fewer or smaller images.")
+                    : new ModelError((int)status, "invalid_params", "The request body was not received completely. Retry the request.")
+            );
+        }
+
+        try
+        {
+            return StrictJson.Parse(body.GetBuffer().AsMemory(0, (int)body.Length), new JsonDocumentOptions { AllowDuplicateProperties = false });
+        }
+        catch (JsonException e)
+        {
+            throw ModelRequestException.Invalid($"The request body is not valid JSON: {e.Message}");
+        }
+    }
+
+    private async Task RouteAsync(HttpContext context, CancellationToken cancellationToken)
+    {
+        var (method, path) = (context.Request.Method, context.Request.Path.Value!.TrimEnd('/'));
+        if (method == HttpMethods.Get && $"{path}/".StartsWith(ModelPath, StringComparison.Ordinal))
+        {
+            await SendAsync(context, Describe(await inference.ListAsync(cancellationToken), path));
+            return;
+        }
+
+        if (method != HttpMethods.Post || path is not ("/v1/chat/completions" or "/v1/responses" or "/v1/messages" or "/v1/messages/count_tokens" or "/v1/embeddings"))
+        {
+            var message = $"{method} {path} is not supported. Use GET /v1/models, or POST /v1/chat/completions, /v1/responses, /v1/messages or /v1/embeddings.";
+            throw new ModelRequestException(new ModelError(404, "not_found", message));
+        }
+
+        using var document = await ReadBodyAsync(context, cancellationToken);
+        var (body, options) = (document.RootElement, GetOptions(context));
+        if (body.ValueKind != JsonValueKind.Object)
+        {
+            throw ModelRequestException.Invalid("Invalid request body: expected a JSON object.");
+        }
+
+        await (
+            path switch
+            {
+                "/v1/embeddings" => EmbedAsync(context, body, options, cancellationToken),
+                "/v1/messages/count_tokens" => SendAsync(context, new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(body).EstimatedInputTokens }),
+                _ => ChatAsync(context, path, body, options, cancellationToken),
+            }
+        );
+    }
+
+    private static JsonObject Describe(IReadOnlyList<ModelListing> listings, string path)
+    {
+        if (path.Length < ModelPath.Length)
+        {
+            return ModelListFormat.CreateList(listings);
+        }
+
+        // Kestrel decodes every escape in a path except that of a slash, which is common in model names.
+        var name = path[ModelPath.Length..].Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
+        return ModelListFormat.CreateEntries(listings).FirstOrDefault(entry => (string?)entry["id"] == name)
+            ?? throw new ModelRequestException(new ModelError(404, "model_not_found", $"No seller offers the model '{name}'. See GET /v1/models."));
+    }
+
+    private Task ChatAsync(HttpContext context, string path, JsonElement body, InferenceOptions options, CancellationToken cancellationToken)
+    {
+        ChatRequest request;
+        ChatEncoder encoder;
+        switch (path)
+        {
+            case "/v1/messages":
+                request = MessagesTranslator.Translate(body);
+                encoder = new MessagesEncoder(request.Model, CreateId());
+                break;
+            case "/v1/responses":
+                var translated = ResponsesTranslator.Translate(body, id => _responses.Find(options.KeyId, id));
+                request = translated.Chat;
+                encoder = new ResponsesEncoder(translated, CreateId(), time.GetUtcNow(), (id, items) => _responses.Add(options.KeyId, id, items));
+                break;
+            default:
+                request = ChatRequestBuilder.Validate(JsonObject.Create(body)!);
+                encoder = new ChatCompletionsEncoder(request.Model, CreateId(), time.GetUtcNow(), ChatCompletionsEncoder.IncludesUsage(body));
+                break;
+        }
+
+        var (responder, events) = (new ChatResponder(context, encoder, time), inference.ChatAsync(request, options, cancellationToken));
+        return body.IsTrue("stream") ? responder.StreamAsync(events, cancellationToken) : responder.SendWholeAsync(events, cancellationToken);
+    }
+
+    private async Task EmbedAsync(HttpContext context, JsonElement body, InferenceOptions options, CancellationToken cancellationToken)
+    {
+        var (request, isBase64) = EmbeddingsFormat.Read(body);
+        var result = await inference.EmbedAsync(request, options, cancellationToken);
+        if (result is not EmbeddingResult.Completed completed)
+        {
+            throw new ModelRequestException(((EmbeddingResult.Failed)result).Error);
+        }
+
+        await SendAsync(context, EmbeddingsFormat.CreateResponse(completed, isBase64));
+    }
+}

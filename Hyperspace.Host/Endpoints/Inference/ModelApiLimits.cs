@@ -1,0 +1,26 @@
+namespace Hyperspace.Host.Endpoints.Inference;
+
+/// <summary>Limits of the model API under <c>/v1</c>.</summary>
+internal static class ModelApiLimits
+{
+    /// <summary>The maximum number of characters of a response that are held in memory, including its logprobs.</summary>
+    public const int MaxAnswerCharacters = 32 * 1024 * 1024;
+
+    /// <summary>The maximum number of events that are written to a stream without a flush, which applies backpressure.</summary>
+    public const int MaxUnflushedEvents = 128;
+
+    /// <summary>The maximum number of responses and output items that are stored for later requests to the Responses API.</summary>
+    public const int MaxStoredEntries = 8192;
+
+    /// <summary>The maximum total size of the stored responses and output items, in bytes of JSON.</summary>
+    public const int MaxStoredBytes = 64 * 1024 * 1024;
+
+    /// <summary>The maximum time that a streaming request's status is held back while the model is silent.</summary>
+    public static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The interval between the keep-alives of a stream.</summary>
+    public static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
+
+    /// <summary>The time that a client has to read the error event of a broken stream before its connection is aborted.</summary>
+    public static readonly TimeSpan AbortDelay = TimeSpan.FromSeconds(1);
+}

@@ -1,0 +1,206 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Host.Common;
+using static Hyperspace.Host.Endpoints.Inference.ChatRequestBuilder;
+
+namespace Hyperspace.Host.Endpoints.Inference;
+
+/// <summary>A tool as a client of the Responses API declared it.</summary>
+/// <param name="Name">The tool's name within its namespace.</param>
+/// <param name="Namespace">The tool's namespace, or null.</param>
+/// <param name="IsCustom">Whether the tool takes free-form text. The model sees a function with one string parameter, <c>input</c>.</param>
+internal sealed record DeclaredTool(string Name, string? Namespace, bool IsCustom)
+{
+    /// <summary>The function name that the model sees.</summary>
+    public string FunctionName => Namespace is null ? Name : $"{Namespace.TrimEnd('_')}__{Name}";
+}
+
+/// <summary>A translated request of the Responses API.</summary>
+/// <param name="Body">The client's request.</param>
+/// <param name="Chat">The chat completions request.</param>
+/// <param name="Items">The conversation's items, with all references resolved.</param>
+/// <param name="Tools">The client's tools by function name.</param>
+internal sealed record ResponsesRequest(JsonElement Body, ChatRequest Chat, IReadOnlyList<JsonElement> Items, IReadOnlyDictionary<string, DeclaredTool> Tools)
+{
+    /// <summary>Whether later requests may refer to the response.</summary>
+    public bool IsStored => Body.FindMember("store")?.ValueKind != JsonValueKind.False;
+}
+
+/// <summary>Translates a request of OpenAI's Responses API to a chat completions request.</summary>
+internal static class ResponsesTranslator
+{
+    /// <summary>Translates a request.</summary>
+    /// <param name="body">The request.</param>
+    /// <param name="findStored">Returns the items of an earlier response or output item by its ID, or null.</param>
+    /// <exception cref="ModelRequestException">The request is invalid, refers to an unknown item, or needs a feature that only OpenAI hosts.</exception>
+    public static ResponsesRequest Translate(JsonElement body, Func<string, IReadOnlyList<JsonElement>?> findStored)
+    {
+        foreach (var name in (ReadOnlySpan<string>)["background", "conversation", "prompt"])
+        {
+            if (body.FindMember(name)?.ValueKind is not (null or JsonValueKind.Null or JsonValueKind.False))
+            {
+                throw ModelRequestException.Invalid($"The {name} parameter is not supported. Remove it, and use input or previous_response_id for history.");
+            }
+        }
+
+        var chat = new ChatRequestBuilder(body);
+        chat.Copy("model", "temperature", "top_p", "parallel_tool_calls");
+        chat.Set("max_tokens", ToNode(body.FindMember("max_output_tokens")));
+        chat.Set("reasoning_effort", body.FindMember("reasoning")?.FindString("effort"));
+        var format = body.FindMember("text")?.FindMember("format") ?? default;
+        chat.Set("response_format", format.FindString("type") == "json_object" ? ToNode(format) : null);
+        if (format.FindString("type") == "json_schema")
+        {
+            chat.RequireSchema(format);
+        }
+
+        chat.AddContent("system", ReadParts(body.FindMember("instructions")));
+        var items = ResolveItems(body, findStored);
+        items.ForEach(item => AddItem(chat, item));
+
+        var tools = new Dictionary<string, DeclaredTool>();
+        AddTools(chat, body, null, tools);
+        if (body.FindMember("tool_choice") is { ValueKind: JsonValueKind.Object } choice)
+        {
+            chat.RequireTool(choice.FindString("name") is null ? null : GetFunctionName(choice));
+        }
+        else
+        {
+            chat.Copy("tool_choice");
+        }
+
+        return new ResponsesRequest(body, chat.Build(), items, tools);
+    }
+
+    private static List<JsonElement> ResolveItems(JsonElement body, Func<string, IReadOnlyList<JsonElement>?> findStored)
+    {
+        var (items, resolvedBytes) = (new List<JsonElement>(), 0L);
+        if (body.FindString("previous_response_id") is { } previous)
+        {
+            Resolve(previous, "previous_response_not_found");
+        }
+
+        if (body.FindString("input") is { } text)
+        {
+            items.Add(JsonSerializer.SerializeToElement(new JsonObject { ["role"] = "user", ["content"] = text }, JsonText.Plain));
+        }
+
+        foreach (var item in body.FindMember("input").EnumerateItems())
+        {
+            if (GetItemType(item) == "item_reference")
+            {
+                Resolve(RequireString(item, "id"), "item_not_found");
+            }
+            else
+            {
+                items.Add(item);
+            }
+        }
+
+        return items;
+
+        void Resolve(string id, string code)
+        {
+            var stored =
+                findStored(id)
+                ?? throw new ModelRequestException(
+                    new ModelError(400, code, $"'{id}' was not found. Only recent responses are stored, until the peer restarts. Send the whole conversation.")
+                );
+
+            // A short request could otherwise expand to any size by repeating a reference.
+            resolvedBytes += stored.Sum(item => (long)JsonMarshal.GetRawUtf8Value(item).Length);
+            items.AddRange(
+                resolvedBytes <= ChatRequest.MaxBytes
+                    ? stored
+                    : throw new ModelRequestException(new ModelError(413, "too_large", $"The referenced items exceed {ChatRequest.MaxBytes} bytes. Send fewer."))
+            );
+        }
+    }
+
+    private static string GetItemType(JsonElement item) => item.FindString("type") ?? (item.FindMember("role") is null ? "item_reference" : "message");
+
+    private static void AddItem(ChatRequestBuilder chat, JsonElement item)
+    {
+        switch (GetItemType(item))
+        {
+            case "message":
+                chat.AddContent(item.FindString("role"), ReadParts(item.FindMember("content")));
+                break;
+            case "reasoning":
+                chat.AddReasoning(item.FindMember("content").JoinTextBlocks() is { Length: > 0 } text ? text : item.FindMember("summary").JoinTextBlocks());
+                break;
+            case "function_call":
+                chat.AddCall(RequireString(item, "call_id"), GetFunctionName(item), RequireString(item, "arguments"));
+                break;
+            case "custom_tool_call":
+                var arguments = new JsonObject { ["input"] = RequireString(item, "input") };
+                chat.AddCall(RequireString(item, "call_id"), GetFunctionName(item), arguments.ToJsonString(JsonText.Plain));
+                break;
+            case "function_call_output" or "custom_tool_call_output":
+                chat.AddResult(RequireString(item, "call_id"), ReadParts(item.FindMember("output")));
+                break;
+            case var type when type.EndsWith("_call", StringComparison.Ordinal) || type.EndsWith("_output", StringComparison.Ordinal):
+                // The traces of hosted tools are dropped together with the tools.
+                break;
+            case var type:
+                throw ModelRequestException.Invalid($"Unsupported input item '{type}'. Send messages, reasoning, tool calls and their outputs.");
+        }
+    }
+
+    private static string GetFunctionName(JsonElement call) => new DeclaredTool(RequireString(call, "name"), call.FindString("namespace"), false).FunctionName;
+
+    private static IEnumerable<PromptPart> ReadParts(JsonElement? content) =>
+        content?.ValueKind switch
+        {
+            JsonValueKind.String => [new(content.Value.GetString()!)],
+            JsonValueKind.Array or JsonValueKind.Null or null => content.EnumerateItems().Select(ReadPart),
+            _ => throw ModelRequestException.Invalid("Invalid content: expected a string or an array of parts."),
+        };
+
+    private static PromptPart ReadPart(JsonElement part) =>
+        part.FindString("type") switch
+        {
+            "input_text" or "output_text" or "text" => new(RequireString(part, "text")),
+            "refusal" => new(RequireString(part, "refusal")),
+            "input_image" => new(RequireString(part, "image_url"), IsImage: true),
+            var type => throw ModelRequestException.Invalid($"Unsupported content part '{type}'. Send text, or an image with an image_url."),
+        };
+
+    // Hosted tools, such as web search, are dropped, because no backend has them.
+    private static void AddTools(ChatRequestBuilder chat, JsonElement parent, string? toolNamespace, Dictionary<string, DeclaredTool> tools)
+    {
+        foreach (var tool in parent.FindMember("tools").EnumerateItems())
+        {
+            var type = tool.FindString("type");
+            if (type == "namespace")
+            {
+                AddTools(chat, tool, RequireString(tool, "name"), tools);
+            }
+            else if (type is "function" or "custom")
+            {
+                var declared = new DeclaredTool(RequireString(tool, "name"), toolNamespace, type == "custom");
+                var parameters = declared.IsCustom ? CreateCustomParameters(tool) : ToNode(tool.FindMember("parameters"));
+                chat.AddTool(declared.FunctionName, tool.FindString("description"), parameters, tool.IsTrue("strict"));
+                tools[declared.FunctionName] = declared;
+            }
+        }
+    }
+
+    private static JsonObject CreateCustomParameters(JsonElement tool)
+    {
+        var grammar = tool.FindMember("format")?.FindString("definition");
+        var input = new JsonObject
+        {
+            ["type"] = "string",
+            ["description"] = grammar is null ? "The tool's input as plain text." : $"The tool's input as plain text that matches this grammar:\n{grammar}",
+        };
+        return new JsonObject
+        {
+            ["type"] = "object",
+            ["properties"] = new JsonObject { ["input"] = input },
+            ["required"] = new JsonArray("input"),
+        };
+    }
+}
