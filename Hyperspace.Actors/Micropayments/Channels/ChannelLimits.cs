@@ -70,6 +70,9 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxAwaitedRefunds = 256;
 
+    /// <summary>The maximum number of consecutive attempts to close a channel that a payer postpones because a query for a pending refund failed.</summary>
+    public const int MaxPostponedCloses = 8;
+
     /// <summary>
     /// The maximum number of recently paid calls that the payer asks the payee about after a restart. The payer asks because these calls may still have been
     /// running when it stopped.

@@ -17,6 +17,7 @@ internal sealed partial class PayerChannelActor
         Command(AfterReconciliation<PayerChannelCommands.Close>(Close));
         Command<CloseReplied>(OnClose);
         Command<ReplacedCloseReplied>(OnClose);
+        Command<RefundsQueried>(OnRefundsQueried);
         Command<RetryClose>(_ => ResumeClosing());
     }
 
@@ -151,7 +152,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Sends the final voucher if the channel is closing and the outcome of every earlier voucher is known.</summary>
+    /// <summary>Claims the awaited refunds and sends the final voucher, if the channel is closing and the outcome of every voucher is known.</summary>
     private void CloseWhenDrained()
     {
         if (State is { IsClosing: true, Terms: { } terms, InFlight.IsEmpty: true } && _isReconciled && !_isCallingClose)
@@ -167,14 +168,36 @@ internal sealed partial class PayerChannelActor
                 );
             }
 
-            CallCloseAsync(State.Payee, State.CurrentChannel).PipeTo(Self, failure: e => new CloseReplied(null, e.Message));
+            ClaimRefunds(new RefundClaim(terms, () => CloseCurrent(terms), OnClose));
         }
+    }
+
+    private void CloseCurrent(ChannelTerms terms)
+    {
+        if (State.IsClosing && terms.Equals(State.Terms))
+        {
+            CallCloseAsync(State.Payee, State.CurrentChannel).PipeTo(Self, failure: e => new CloseReplied(null, e.Message));
+            return;
+        }
+
+        // The channel ended while its refunds were being queried.
+        _isCallingClose = false;
+        CloseWhenDrained();
     }
 
     /// <summary>
     /// Closes a channel that has been replaced by a newer one. Such a channel has no pending vouchers, so only its final voucher has to be signed.
     /// </summary>
     private void CloseReplaced(EarlierChannel replaced, IActorRef replyTo) =>
+        ClaimRefunds(
+            new RefundClaim(
+                replaced.Terms,
+                () => CallCloseReplaced(State.FindReplaced(ChannelIds.ToId(ChannelIds.Compute(replaced.Terms))) ?? replaced, replyTo),
+                failed => Self.Tell(new ReplacedCloseReplied(replaced, failed), replyTo)
+            )
+        );
+
+    private void CallCloseReplaced(EarlierChannel replaced, IActorRef replyTo) =>
         CallCloseAsync(State.Payee, replaced)
             .PipeTo(
                 Self,

@@ -23,6 +23,8 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     private readonly LoopbackNetwork _network = new();
     private int _window = 1;
     private IRpc _payerRpc = null!;
+    private IRpc _payeeRpc = null!;
+    private TimeSpan? _backoff;
     private TimeSpan _inFlightTimeout = HangGuard.Never;
     private EngineFixture _payer = null!;
     private EngineFixture _payee = null!;
@@ -30,7 +32,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _payer = await StartAsync(ChannelPair.Payer, rpc => _payerRpc = rpc);
-        _payee = await StartAsync(ChannelPair.Payee, _ => { });
+        _payee = await StartAsync(ChannelPair.Payee, rpc => _payeeRpc = rpc);
     }
 
     public async Task DisposeAsync()
@@ -278,6 +280,36 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         _network.Reachable = true;
         await Eventually.TrueAsync(async () => Assert.Single((await TotalsAsync(_payer)).Paying).Phase == ChannelPhase.Closed);
         await CheckClosedAsync(700, 300);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Close_first_claims_the_refund_of_a_call_that_a_crash_of_the_payee_interrupted(bool failsFirst)
+    {
+        await InterruptCallAsync();
+        if (failsFirst)
+        {
+            Assert.Equal(ErrorCodes.PeerUnreachable, (await Payer.Ask<Refusal>(new PayerChannelCommands.Close(ChannelPair.Key), EngineFixture.Timeout)).Code);
+        }
+
+        _network.Reachable = true;
+        await CloseAndCheckAsync(100, 900);
+        Assert.Equal(250UL, (await ResolveAsync("lost")).Refunded.MicroUnits);
+    }
+
+    [Fact]
+    public async Task Failing_refund_query_postpones_a_close_only_up_to_the_limit()
+    {
+        await InterruptCallAsync();
+        _payeeRpc.Handle(RpcMethods.ChannelStatus, (_, _) => throw new RpcException(RpcStatus.Unavailable, "The peer is starting."));
+        _network.Reachable = true;
+        for (var i = 0; i < ChannelLimits.MaxPostponedCloses; i++)
+        {
+            Assert.Equal(ErrorCodes.PeerUnreachable, (await Payer.Ask<Refusal>(new PayerChannelCommands.Close(ChannelPair.Key), EngineFixture.Timeout)).Code);
+        }
+
+        await CloseAndCheckAsync(350, 650);
     }
 
     [Fact]
@@ -597,6 +629,22 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     private Task<object> SendAsync(string requestId, ulong amountMicro) =>
         Payer.Ask<object>(new PayerChannelCommands.Send(ChannelPair.Key, requestId, Amount.MicroUsdc(amountMicro), "a memo"), EngineFixture.Timeout);
 
+    /// <summary>Pays 100 for a served call and 250 for a call that a restart of the payee interrupts. The payee stays unreachable.</summary>
+    private async Task InterruptCallAsync()
+    {
+        // Background polling must not find the refund first.
+        _backoff = TimeSpan.FromHours(1);
+        await _payer.RestartAsync();
+        await PayAndServeAsync("served", 100);
+        var voucher = (await PayAsync("lost", 250)).Voucher;
+        var accept = new PayeeChannelCommands.Accept(ChannelIds.ToId(voucher.ChannelId.Span), ChannelPair.PayerId, "lost", voucher, Amount.MicroUsdc(250));
+        await _payee.Get<ActorKeys.PayeeChannels>().Ask<VoucherAccepted>(accept with { IsForToolRun = true }, EngineFixture.Timeout);
+        await ReportAsync("lost", PaymentOutcome.Accepted);
+        _network.Reachable = false;
+        await _payee.RestartAsync();
+        Assert.True((await ResolveAsync("lost")).MayBeRefunded);
+    }
+
     private async Task CloseAndCheckAsync(ulong settledMicro, ulong refundedMicro)
     {
         var closed = await Payer.Ask<PayerChannelView>(new PayerChannelCommands.Close(ChannelPair.Key), EngineFixture.Timeout);
@@ -620,8 +668,8 @@ public sealed class PayChannelActorTests : IAsyncLifetime
                     new PayerTimeouts
                     {
                         InFlightTimeout = _inFlightTimeout,
-                        MinBackoff = TimeSpan.FromMilliseconds(20),
-                        MaxBackoff = TimeSpan.FromMilliseconds(100),
+                        MinBackoff = _backoff ?? TimeSpan.FromMilliseconds(20),
+                        MaxBackoff = _backoff ?? TimeSpan.FromMilliseconds(100),
                     }
                 ),
             services =>
