@@ -67,6 +67,21 @@ public sealed class EvmRpcTests
         );
     }
 
+    [Theory]
+    [InlineData("DepositCollectionFailed")]
+    [InlineData("EmptyBatch")]
+    [InlineData("InvalidChannel")]
+    [InlineData("InvalidCollector")]
+    [InlineData("NotAuthorizedToClaim")]
+    [InlineData("NotAuthorizedToFinalizeWithdraw")]
+    [InlineData("NotAuthorizedToRefund")]
+    [InlineData("NotReceiverAuthorizer")]
+    [InlineData("NothingToWithdraw")]
+    [InlineData("WithdrawalAlreadyPending")]
+    [InlineData("WithdrawalNotPending")]
+    [InlineData("ZeroRefund")]
+    public void Error_of_the_batch_settlement_escrow_is_named(string name) => Assert.Equal(name, RevertReason.Decode(Abi.GetSelector(name + "()")));
+
     [Fact]
     public void Revert_reason_is_decoded_from_any_bytes()
     {
