@@ -164,6 +164,11 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             return;
         }
 
+        if (connection.ToolListWarning is { } warning)
+        {
+            _log.Warning("{0} Server: {1}", warning, spec.Label);
+        }
+
         var tools = connection.Tools.Values.OrderBy(t => t.Name, StringComparer.Ordinal).ToList();
         if (command.Tools is null or [])
         {
@@ -176,6 +181,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
                 {
                     Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],
                     WorkingDirectoryProblem = spec.WorkingDirectoryProblem,
+                    ToolListWarning = connection.ToolListWarning,
                 }
             );
             return;
@@ -188,6 +194,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
                 IsStateless = command.IsStateless,
                 IsPriceOmitted = command.IsPriceOmitted,
                 Audience = command.Audience,
+                ToolListWarning = connection.ToolListWarning,
             },
             replyTo
         );

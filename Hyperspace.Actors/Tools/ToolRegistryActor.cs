@@ -186,6 +186,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         {
             Withdrawn = withdrawn,
             WorkingDirectoryProblem = command.Spec.WorkingDirectoryProblem,
+            ToolListWarning = command.ToolListWarning,
         });
     }
 

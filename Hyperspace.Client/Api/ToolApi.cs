@@ -371,7 +371,7 @@ public sealed record Receipt(string ChannelId, string RequestId, decimal Accepte
 /// </param>
 /// <param name="Available">The names of the server's tools. Present only if the request listed no tools.</param>
 /// <param name="Note">Instructions for offering the available tools. Present only if the request listed no tools.</param>
-/// <param name="Warning">A warning that no sandbox is available, or that the peer cannot read cwd. Absent otherwise.</param>
+/// <param name="Warning">A warning that no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise.</param>
 public sealed record BridgedTools(
     IReadOnlyList<string> ToolIds,
     IReadOnlyList<string> Skipped,

@@ -363,6 +363,9 @@ public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnl
 
     /// <summary>The reason why the server runs in the peer's working directory instead of the requested one, or null.</summary>
     public string? WorkingDirectoryProblem { get; init; }
+
+    /// <summary>A warning that the server's tool list may be incomplete, or null.</summary>
+    public string? ToolListWarning { get; init; }
 }
 
 /// <summary>Confirms that an OAuth login was stored.</summary>

@@ -65,10 +65,12 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
     }
 
     [SkippableFact]
-    public async Task Tool_list_ends_when_the_server_repeats_a_cursor()
+    public async Task Tool_list_ends_with_a_warning_when_the_server_repeats_a_cursor()
     {
         var spec = partner.Node("odd-server.mjs", """{"type":"object"}""") with { Env = new Dictionary<string, string> { ["CURSOR"] = "last" } };
-        Assert.Single((await RegisterAsync(spec, ["twice"]))["toolIds"]!.AsArray());
+        var (listed, registered) = (await RegisterAsync(spec, null), await RegisterAsync(spec, ["twice"]));
+        Assert.Single(registered["toolIds"]!.AsArray());
+        Assert.All([listed, registered], answer => Assert.Contains("repeated a tools/list cursor", $"{answer["warning"]}", StringComparison.Ordinal));
     }
 
     [SkippableFact]

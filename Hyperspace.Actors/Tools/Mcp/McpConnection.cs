@@ -59,6 +59,9 @@ internal sealed class McpConnection : IAsyncDisposable
     /// <summary>The server's tools, keyed by their names on the server.</summary>
     public IReadOnlyDictionary<string, McpTool> Tools => _tools!;
 
+    /// <summary>A warning that <see cref="Tools"/> may be incomplete, or null if the server's list ended normally.</summary>
+    public string? ToolListWarning { get; private set; }
+
     /// <summary>The process id of a stdio server, or null for an HTTP server.</summary>
     public int? ProcessId => _process?.Id;
 
@@ -359,6 +362,10 @@ internal sealed class McpConnection : IAsyncDisposable
                 if (string.IsNullOrEmpty(cursor) || !cursors.Add(cursor))
                 {
                     hadPendingChange = false;
+                    ToolListWarning = string.IsNullOrEmpty(cursor)
+                        ? null
+                        : $"The MCP server repeated a tools/list cursor after {tools.Count} tools, so its tool list may be incomplete. "
+                            + "If tools are missing, update the server and register it again.";
                     UpdateTools(tools);
                     return;
                 }

@@ -34,6 +34,9 @@ internal sealed record AttachMcpServer(
 
     /// <inheritdoc cref="ToolCommands.RegisterMcpServer.Audience"/>
     public Audience? Audience { get; init; }
+
+    /// <inheritdoc cref="McpServerRegistered.ToolListWarning"/>
+    public string? ToolListWarning { get; init; }
 }
 
 /// <summary>The current tool list of a registered MCP server.</summary>

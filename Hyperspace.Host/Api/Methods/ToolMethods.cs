@@ -159,7 +159,7 @@ internal static class ToolMethods
                             ? null
                             : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
                                 + "run. You can also pass \"tools\":[\"*\"] to offer all of them.",
-                        CreateWarning(isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null, registered.WorkingDirectoryProblem)
+                        CreateWarning(isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null, registered)
                     );
                 }
             ),
@@ -172,12 +172,13 @@ internal static class ToolMethods
             ),
         ];
 
-    private static string? CreateWarning(string? sandboxProblem, string? directoryProblem)
+    private static string? CreateWarning(string? sandboxProblem, McpServerRegistered registered)
     {
         string?[] warnings =
         [
             sandboxProblem is null ? null : $"No sandbox is available, so the server can read all of your files, including this peer's keys. {sandboxProblem}",
-            directoryProblem is null ? null : $"{directoryProblem} The server runs in the peer's working directory instead.",
+            registered.WorkingDirectoryProblem is { } problem ? $"{problem} The server runs in the peer's working directory instead." : null,
+            registered.ToolListWarning,
         ];
         return string.Join(' ', warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }

@@ -234,7 +234,7 @@ class BridgedTools(Record):
     note: Optional[str]
     """Instructions for offering the available tools. Present only if the request listed no tools."""
     warning: Optional[str]
-    """A warning that no sandbox is available, or that the peer cannot read cwd. Absent otherwise."""
+    """A warning that no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise."""
 
 
 class Budget(Record):

@@ -1746,7 +1746,7 @@ export interface BridgedTools {
   available?: string[]
   /** Instructions for offering the available tools. Present only if the request listed no tools. */
   note?: string
-  /** A warning that no sandbox is available, or that the peer cannot read cwd. Absent otherwise. */
+  /** A warning that no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise. */
   warning?: string
 }
 
