@@ -2,7 +2,10 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Tools.Invocation;
 
 namespace Hyperspace.Tests.Host;
 
@@ -74,6 +77,34 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
     }
 
     [SkippableFact]
+    public async Task Tool_whose_schema_changed_is_unlisted_and_callers_get_the_reason()
+    {
+        var spec = partner.Node("odd-server.mjs", """{"type":"object","required":["old"]}""");
+        var ids = (await RegisterAsync(spec, ["change", "odd-schema"]))["toolIds"]!.AsArray().Select(id => id!.GetValue<string>()).ToList();
+        var (name, arguments) = (ids[1].Split('/')[1], """{"new":1}""");
+        Assert.Equal("INVALID_PARAMS", $"{(await InvokeAsync(ids[1], JsonNode.Parse(arguments)!.AsObject(), succeeds: null))["error"]!["data"]!["code"]}");
+        await InvokeAsync(ids[0], new JsonObject { ["schema"] = JsonNode.Parse("""{"type":"object","required":["new"]}""") });
+        await Eventually.TrueAsync(async () => !(await NamesAsync()).Contains(name));
+
+        var error = (await InvokeAsync(ids[1], JsonNode.Parse(arguments)!.AsObject(), succeeds: null))["error"]!;
+        Assert.Equal("BRIDGE_FAILED", $"{error["data"]!["code"]}");
+        Assert.Matches("is blocked .* call bridge.registerMCPServer again", $"{error["message"]}");
+
+        await using var buyer = await HostilePeer.StartAsync();
+        await buyer.DialAsync(peer.Address.ToString());
+        var request = new ToolInvocation
+        {
+            RequestId = "r",
+            Tool = name,
+            Params = arguments,
+        };
+        Assert.Matches("is blocked .* ask the provider", Assert.Single(await buyer.InvokeAsync(PeerId.Parse(peer.PeerId), request)).Refused.Message);
+
+        await RegisterAsync(spec, ["change", "odd-schema"]);
+        Assert.Contains(name, await NamesAsync());
+    }
+
+    [SkippableFact]
     public async Task Only_selected_tools_count_toward_the_tool_limit()
     {
         var spec = partner.Node("odd-server.mjs", "{}") with { Env = new Dictionary<string, string> { ["TOOLS"] = "604" } };
@@ -112,7 +143,7 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
             }
         );
 
-    private async Task InvokeAsync(string toolId, JsonObject parameters, bool succeeds = true)
+    private async Task<JsonNode> InvokeAsync(string toolId, JsonObject parameters, bool? succeeds = true)
     {
         var session = (await peer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
             "id"
@@ -127,6 +158,7 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
             }
         );
         Assert.True(answer["result"]?["ok"]?.GetValue<bool>() == succeeds, answer.ToJsonString());
+        return answer;
     }
 
     private async Task<IReadOnlyList<string>> NamesAsync() =>

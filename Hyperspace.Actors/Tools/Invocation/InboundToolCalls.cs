@@ -120,6 +120,12 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         return catalog.Schemas.Validate(tool.Definition.InputSchema, parameters) is { } invalid ? (null, invalid) : (tool, null);
     }
 
+    /// <summary>Returns the reason that a tool is blocked, to replace a refusal of <see cref="Find"/>. Returns null outside the tool's audience.</summary>
+    public async Task<Refusal?> FindBlockAsync(string name, PeerId? caller, CancellationToken cancellationToken) =>
+        peer.Options.Profile == PeerProfile.Full && catalog.FindRegistered(name) is { } tool && IsOfferedTo(caller, tool.Definition)
+            ? await catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false)
+            : null;
+
     private bool IsOfferedTo(PeerId? caller, ToolDefinition tool) =>
         tool.Audience.IsPublic || (caller is not null && peer.Directory.IsInAudience(caller.ToString(), tool.Audience));
 

@@ -258,23 +258,15 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     {
         if (services.Catalog.FindForLocalCall(name) is not { } tool || tool.Definition.Streams != streams)
         {
-            return (
-                null,
-                await TraceAndRefuseAsync(
-                        new Refusal(
-                            ErrorCodes.ToolNotFound,
-                            streams
-                                ? $"This peer has no streaming tool '{name}'. Use tool.list to see which tools stream."
-                                : $"This peer has no non-streaming tool '{name}'. Use tool.discover to list the available tools."
-                        )
-                    )
-                    .ConfigureAwait(false)
-            );
+            var missing = streams
+                ? $"This peer has no streaming tool '{name}'. Use tool.list to see which tools stream."
+                : $"This peer has no non-streaming tool '{name}'. Use tool.discover to list the available tools.";
+            return (null, await RefuseAsync(new Refusal(ErrorCodes.ToolNotFound, missing)).ConfigureAwait(false));
         }
 
         if (services.Catalog.Schemas.Validate(tool.Definition.InputSchema, command.Params) is { } invalid)
         {
-            return (null, await TraceAndRefuseAsync(invalid).ConfigureAwait(false));
+            return (null, await RefuseAsync(invalid).ConfigureAwait(false));
         }
 
         if (await ReserveAsync(Amount.Zero(tool.Definition.Price.Currency), channelKey: null).ConfigureAwait(false) is { } refused)
@@ -287,6 +279,12 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
                 is { } unready
             ? (null, await ReleaseAsync(unready).ConfigureAwait(false))
             : (tool, null);
+
+        async Task<Refusal> RefuseAsync(Refusal refusal)
+        {
+            var block = await services.Catalog.FindBlockAsync(services.Catalog.FindRegistered(name), caller: null, deadline).ConfigureAwait(false);
+            return await TraceAndRefuseAsync(block ?? refusal).ConfigureAwait(false);
+        }
     }
 
     /// <summary>The kind of step to record in the session's trace.</summary>

@@ -108,7 +108,9 @@ internal sealed partial class ToolInvokeHandler(
         {
             // A stored outcome remains valid after the tool is changed or removed.
             result ??= await FindPaidOutcomeAsync().ConfigureAwait(false);
-            yield return result is null ? Refused(refusal!) : Frame(new ToolInvocationFrame { Outcome = result });
+            yield return result is null
+                ? Refused(await calls.FindBlockAsync(request.Tool, call.Caller, cancellationToken).ConfigureAwait(false) ?? refusal!)
+                : Frame(new ToolInvocationFrame { Outcome = result });
             yield break;
         }
 

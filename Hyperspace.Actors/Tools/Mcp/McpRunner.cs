@@ -49,10 +49,15 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
     // The prefix that the client library adds to every server error message.
     private const string RemoteErrorPrefix = "Request failed (remote): ";
 
+    private const string BlockReason = "is blocked because the MCP server changed the tool's definition after it was registered.";
+
     /// <summary>The maximum time that a call waits for the owner's instance of a server to start.</summary>
     private static readonly TimeSpan StartupWaitTimeout = TimeSpan.FromSeconds(10);
 
     public string Type => TypeName;
+
+    /// <summary>Returns whether a refusal reports a tool that its server changed after registration.</summary>
+    public static bool IsBlock(Refusal refusal) => refusal.Code == ErrorCodes.BridgeFailed && refusal.Message.Contains(BlockReason, StringComparison.Ordinal);
 
     public Refusal? Validate(string configuration) =>
         McpToolConfiguration.Parse(configuration) is { Server.Length: > 0, Tool.Length: > 0, Pin.Length: 64 }
@@ -255,8 +260,9 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
                 null,
                 new Refusal(
                     ErrorCodes.BridgeFailed,
-                    $"Tool '{definition.Name}' is blocked because the MCP server changed the tool's definition after it was registered. "
-                        + $"Review the changes, then call bridge.registerMCPServer again to accept them. Changes: {changes}."
+                    $"Tool '{definition.Name}' {BlockReason} "
+                        + (buyer is null ? "Review the changes, then call" : "Use another tool, or ask the provider to review the changes and call")
+                        + $" bridge.registerMCPServer again to accept them. Changes: {changes}."
                 )
             );
     }

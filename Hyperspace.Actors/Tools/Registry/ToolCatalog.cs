@@ -1,6 +1,8 @@
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 
@@ -38,6 +40,21 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     /// registration. Returns null if there is no such tool.
     /// </summary>
     public RegisteredTool? FindForLocalCall(string name) => State.Tools.GetValueOrDefault(name) ?? Local.FirstOrDefault(tool => tool.Definition.Name == name);
+
+    /// <summary>Finds a tool that is offered, or that was withdrawn because its MCP server changed it or stopped listing it.</summary>
+    public RegisteredTool? FindRegistered(string name) => State.Tools.GetValueOrDefault(name) ?? State.Withdrawn.GetValueOrDefault(name);
+
+    /// <summary>
+    /// Returns the reason that an MCP tool is blocked, or null if it is not. A block takes precedence over "not found" and over invalid parameters, which may
+    /// match the server's new schema.
+    /// </summary>
+    public async Task<Refusal?> FindBlockAsync(RegisteredTool? tool, string? caller, CancellationToken cancellationToken) =>
+        tool is { Provider.Type: McpRunner.TypeName }
+        && await Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken).ConfigureAwait(false)
+            is { } refusal
+        && McpRunner.IsBlock(refusal)
+            ? refusal
+            : null;
 
     /// <summary>The number of times that <see cref="State"/> has been set.</summary>
     public long Version => Interlocked.Read(ref _version);

@@ -94,8 +94,8 @@ internal sealed partial record ToolRegistryState
     }
 
     /// <summary>
-    /// Updates the registry to match an MCP server's current tool list. A tool that the server no longer lists is withdrawn, but is offered again if it later
-    /// reappears unchanged. Newly listed tools are offered only if the server was registered with all of its tools selected.
+    /// Updates the registry to match an MCP server's current tool list. A tool that the server changed or no longer lists is withdrawn, but is offered again
+    /// if it reappears unchanged. Newly listed tools are offered only if the server was registered with all of its tools selected.
     /// </summary>
     public ToolDecision Decide(McpToolsListed command)
     {
@@ -117,6 +117,7 @@ internal sealed partial record ToolRegistryState
             }
             else if (current.DescribeChangesSince(tool.Definition) is { } changes)
             {
+                events.AddRange(isOffered ? [new ToolWithdrawn(name)] : []);
                 blocked.Add(
                     new Refusal(ErrorCodes.BridgeFailed, $"Tool '{name}' is blocked because the MCP server changed it after registration. Changes: {changes}.")
                 );

@@ -74,7 +74,7 @@ internal sealed partial class HttpToolSeller(
         {
             return requestedTool is { Definition: { Streams: false, Price.IsZero: false } } && unservable!.Code == ErrorCodes.InvalidParams
                 ? await batch.ServeWithoutCallAsync(requestedTool, request, unservable, cancellationToken).ConfigureAwait(false)
-                : SaleResponses.Refused(unservable!);
+                : SaleResponses.Refused(await calls.FindBlockAsync(request.Tool, caller: null, cancellationToken).ConfigureAwait(false) ?? unservable!);
         }
 
         var definition = tool.Definition;
