@@ -185,7 +185,7 @@ public sealed record TaskStep(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Plan = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] IReadOnlyList<string>? After = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] decimal? Budget = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: JsonConverter(typeof(StepBudgetConverter))] BudgetTerms? Budget = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 3)] int? Tries = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 604_800_000)] int? TimeoutMs = null,

@@ -94,6 +94,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         var session = await peer.CallAsync("state.begin", new JsonObject { ["budget"] = JsonNode.Parse(budget) });
         Assert.Equal(0.25m, session["result"]!["budget"]!["max"]!.GetValue<decimal>());
         var run = JsonNode.Parse($$$"""{"task":"a","plan":{"steps":[{"id":"a","tool":"a/b"}]},"wait":false,"budget":{{{budget}}} }""")!.AsObject();
+        run["plan"]!["steps"]![0]!["budget"] = JsonNode.Parse(budget);
         Assert.Equal(0.25m, (await peer.CallAsync("recursive.run", run))["result"]!["budget"]!.GetValue<decimal>());
 
         run["wait"] = true;

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -20,6 +21,8 @@ public class PlanReaderTests
     [InlineData("""{"steps":[{"id":"find","tool":"x"},{"id":"b","tool":"x","after":["fnd"]}]}""", "Did you mean 'find'")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","input":{"$from":"b"}},{"id":"b","tool":"x","after":["a"]}]}""", "has a dependency cycle")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","budget":-1}]}""", "negative")]
+    [InlineData("""{"steps":[{"id":"a","tool":"x","budget":{"max":1,"currency":"EURC"}}]}""", "the task is paid in USDC")]
+    [InlineData("""{"steps":[{"id":"a","tool":"x","budget":{}}]}""", "expected an amount")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","budgett":1}]}""", "budget'")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","tries":4}]}""", "from 1 to 3")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","output":{"type":"strin"}}]}""", "not a valid JSON Schema")]
@@ -33,6 +36,21 @@ public class PlanReaderTests
         Assert.Null(plan);
         Assert.Equal(ErrorCodes.InvalidParams, refusal!.Code);
         Assert.Contains(expectedError, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("0.25")]
+    [InlineData("\"0.25\"")]
+    [InlineData("""{"max":0.25}""")]
+    [InlineData("""{"max":"0.25","currency":"USDC"}""")]
+    public void Step_budget_is_an_amount_or_an_object(string budget)
+    {
+        var json = $$"""{"steps":[{"id":"a","tool":"x","budget":{{budget}} }]}""";
+        Assert.Equal(Amount.MicroUsdc(250_000), PlanReader.Read(json, Currency.Usdc).Plan?.Steps[0].Budget);
+
+        // recursive.plan and recursive.run pass a plan through the API's record.
+        json = JsonSerializer.Serialize(JsonSerializer.Deserialize<Client.Api.TaskPlan>(json, Client.ApiJson.Options), Client.ApiJson.Options);
+        Assert.Equal(Amount.MicroUsdc(250_000), PlanReader.Read(json, Currency.Usdc).Plan?.Steps[0].Budget);
     }
 
     [Fact]

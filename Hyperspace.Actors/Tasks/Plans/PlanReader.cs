@@ -14,6 +14,7 @@ internal static class PlanReader
 {
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
     private static readonly string[] PlanFields = ["steps"];
+    private static readonly string[] BudgetFields = ["max", "currency"];
     private static readonly string[] StepFields = ["id", "taskType", "tool", "plan", "approval", "input", "after", "budget", "tries", "timeoutMs", "output"];
 
     /// <summary>Parses a plan from JSON text. Returns the plan, or a refusal that describes the error.</summary>
@@ -191,10 +192,23 @@ internal static class PlanReader
             return null;
         }
 
-        var error = "expected a number.";
-        return budget.GetValueKind() == JsonValueKind.Number && Amount.TryParseJsonNumber(budget.ToJsonString(), currency, out var amount, out error)
-            ? amount
-            : throw new JsonException($"{path}.budget: {error}");
+        if (budget is JsonObject terms)
+        {
+            RejectUnknownFields(terms, BudgetFields, path + ".budget");
+            if (ReadString(terms, "currency", path + ".budget") is { } code && code != currency.Code)
+            {
+                throw new JsonException($"{path}.budget.currency is {code}, but the task is paid in {currency}. Omit the currency.");
+            }
+        }
+
+        var (max, amount, error) = (budget is JsonObject ? budget["max"] : budget, default(Amount), "expected an amount or {\"max\": amount}.");
+        var isAmount = max?.GetValueKind() switch
+        {
+            JsonValueKind.Number => Amount.TryParseJsonNumber(max.ToJsonString(), currency, out amount, out error),
+            JsonValueKind.String => Amount.TryParse(max.GetValue<string>(), currency, out amount, out error),
+            _ => false,
+        };
+        return isAmount ? amount : throw new JsonException($"{path}.budget: {error}");
     }
 
     private static string? ReadOutputSchema(JsonObject step, string path)

@@ -12,14 +12,12 @@ Amount = Union[int, float, str, Decimal]
 """An amount of money with at most 6 decimal places."""
 
 
-class _BudgetTermsRequired(TypedDict):
-    max: Amount
-
-
-class BudgetTerms(_BudgetTermsRequired, total=False):
+class BudgetTerms(Record):
     """A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}."""
 
-    currency: str
+    max: Union[float, str]
+    """The maximum total amount to spend."""
+    currency: Optional[str]
     """The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC."""
 
 
@@ -86,7 +84,7 @@ class TaskStep(Record):
     refer to the task's input. Defaults to the task's input."""
     after: Optional[List[str]]
     """The IDs of the steps that must complete first. Steps that the input refers to are included automatically."""
-    budget: Optional[Union[float, str]]
+    budget: Optional[Union[Union[float, str], BudgetTerms]]
     """The maximum cost of the step."""
     tries: Optional[int]
     """The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries."""
@@ -2017,6 +2015,17 @@ class WalletTransfer(Record):
     """The reason that the transfer failed or is delayed."""
 
 
+class _BudgetTermsInputRequired(TypedDict):
+    max: Amount
+
+
+class BudgetTermsInput(_BudgetTermsInputRequired, total=False):
+    """A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}."""
+
+    currency: str
+    """The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC."""
+
+
 class _TaskPlanInputRequired(TypedDict):
     steps: Sequence[Union[TaskStepInput, Record]]
 
@@ -2044,7 +2053,7 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     refer to the task's input. Defaults to the task's input."""
     after: Sequence[str]
     """The IDs of the steps that must complete first. Steps that the input refers to are included automatically."""
-    budget: Amount
+    budget: Union[Amount, Union[BudgetTermsInput, Record]]
     """The maximum cost of the step."""
     tries: int
     """The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries."""
@@ -2058,6 +2067,7 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
 
 
 TaskPlan._records = {"steps": TaskStep}
+TaskStep._records = {"budget": BudgetTerms}
 AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
 Audit._records = {"skipped": SkippedEvents}

@@ -1615,7 +1615,7 @@ export interface TaskStep {
   /** The IDs of the steps that must complete first. Steps that the input refers to are included automatically. */
   after?: string[] | null | undefined
   /** The maximum cost of the step. */
-  budget?: number | string | null | undefined
+  budget?: number | string | BudgetTerms | null | undefined
   /** The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries. */
   tries?: number | null | undefined
   /** A JSON Schema that the step's output must match. If the output does not match, another worker is tried. */

@@ -1051,7 +1051,7 @@ class MicropaymentsChannelMethods(Methods):
     def open(
         self,
         payee: str,
-        budget: Union[api.Amount, Union[api.BudgetTerms, Record]],
+        budget: Union[api.Amount, Union[api.BudgetTermsInput, Record]],
         *,
         currency: Optional[str] = None,
         chain: Optional[int] = None,
@@ -1264,7 +1264,7 @@ class RecursiveMethods(ServeMixin, Methods):
         task_id: str,
         *,
         session_id: Optional[str] = None,
-        budget: Optional[Union[api.Amount, Union[api.BudgetTerms, Record]]] = None,
+        budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
     ) -> api.TaskResult:
@@ -1287,7 +1287,7 @@ class RecursiveMethods(ServeMixin, Methods):
         *,
         plan: Optional[Union[api.TaskPlanInput, Record]] = None,
         session_id: Optional[str] = None,
-        budget: Optional[Union[api.Amount, Union[api.BudgetTerms, Record]]] = None,
+        budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
         share: Optional[bool] = None,
@@ -1552,7 +1552,7 @@ class StateMethods(Methods):
 
     def begin(
         self,
-        budget: Union[api.Amount, Union[api.BudgetTerms, Record]],
+        budget: Union[api.Amount, Union[api.BudgetTermsInput, Record]],
         *,
         agent_id: Optional[str] = None,
         context: Any = None,
