@@ -21,6 +21,7 @@ internal static class CommandRegistration
         root.Subcommands.Add(ClusterCommand.Create());
         root.Subcommands.Add(AkkaCommand.Create());
         root.Subcommands.Add(IdentityCommand.Create());
+        root.Subcommands.Add(ModelsCommand.Create());
         root.Subcommands.Add(WalletCommand.Create());
         root.Subcommands.Add(LedgerCommand.Create());
         root.Subcommands.Add(ChainCommand.Create());

@@ -46,7 +46,7 @@ public class HelpTests
         var help = await Cli.RunAsync(null, "--help");
         Assert.Equal(0, help.ExitCode);
         Assert.Equal(
-            ["Get started", "Circles and trust", "Tools", "Memory and learning", "Tasks", "Money", "Network", "Operations", "Options", "Examples"],
+            ["Get started", "Circles and trust", "Tools", "Models", "Memory and learning", "Tasks", "Money", "Network", "Operations", "Options", "Examples"],
             Regex.Matches(help.Output, @"(?m)^(\w[\w ]*):\r?$").Select(match => match.Groups[1].Value)
         );
         Assert.DoesNotContain("api-docs", help.Output, StringComparison.Ordinal);

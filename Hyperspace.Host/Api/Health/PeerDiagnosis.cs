@@ -42,6 +42,7 @@ internal sealed class PeerDiagnosis(
         var parts = health.CheckAsync();
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
+        var models = ModelFindings.CheckAsync(actors, cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var channels = CheckChannelsAsync(cancellationToken);
@@ -70,6 +71,7 @@ internal sealed class PeerDiagnosis(
                 .. ConnectivityFindings.Check(state),
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
                 .. await servers,
+                .. await models,
                 .. await chains,
                 .. await channels,
                 .. retention,

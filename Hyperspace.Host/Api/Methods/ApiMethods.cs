@@ -38,6 +38,7 @@ internal static class ApiMethods
                 services.GetRequiredService<IPeerDirectory>(),
                 services.GetRequiredService<InterruptedCalls>()
             ),
+            .. ActivatorUtilities.CreateInstance<ModelMethods>(services).All(),
             .. A2aMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. new MicropaymentsMethods(actors).All(),
             .. ActivatorUtilities.CreateInstance<WalletMethods>(services).All(),

@@ -12,6 +12,7 @@ internal static class CommandGroups
         ("Get started", ["demo", "start", "status", "stop", "dashboard", "mcp"]),
         ("Circles and trust", ["circle", "trust", "block", "shared"]),
         ("Tools", ["discover", "invoke", "tools", "matrix"]),
+        ("Models", ["models"]),
         (
             "Memory and learning",
             ["lessons", "playbook", "memory", "learn", "task-types", "follow", "context", "record", "retract", "trajectories", "trajectory", "curriculum"]

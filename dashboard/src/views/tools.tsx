@@ -4,6 +4,7 @@ import { useQuery } from '../data'
 import { amount, day, number } from '../format'
 import { Audience, QueryResult, Card, Dialog, Empty, Field, Form, Money, Peer } from '../components'
 import { peer } from '../peer'
+import { Models } from './models'
 import { Offer } from './offer'
 
 type Change = { kind: 'offer' } | { kind: 'price' | 'remove'; tool: Tool }
@@ -54,6 +55,7 @@ export function Tools() {
           }
         </QueryResult>
       </Card>
+      <Models income={income.data} />
       <div class="columns">
         <DailyEarnings />
         <Buyers />

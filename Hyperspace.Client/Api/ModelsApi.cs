@@ -1,0 +1,112 @@
+using System.ComponentModel.DataAnnotations;
+
+namespace Hyperspace.Client.Api;
+
+/// <summary>Sells the models of a model server, and returns them. Models with the same names are replaced.</summary>
+/// <param name="Backend">The URL of an Ollama, llama.cpp, vLLM or other OpenAI-compatible server. If omitted, servers on this machine are detected.</param>
+/// <param name="BackendKey">The server's API key. It stays on this peer, and no method returns it.</param>
+/// <param name="Models">The names of the models to sell. If omitted, all of the server's models are sold.</param>
+/// <param name="PriceIn">The price of input tokens, in USDC per million. If omitted, a new model is free.</param>
+/// <param name="PriceOut">The price of output tokens, in USDC per million. Defaults to the input price.</param>
+/// <param name="PriceCached">The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it.</param>
+/// <param name="Audience">
+/// "public", "private" or a circle's name. A replaced model keeps its audience. A new model defaults to "public" if it has a price, and otherwise to the
+/// default circle.
+/// </param>
+/// <param name="Concurrency">The maximum number of concurrent requests to the server. Defaults to the number that the server reports.</param>
+[Method("models.sell"), Repeatable]
+public sealed record ModelsSell(
+    [MaxLength(2048)] string? Backend = null,
+    [MaxLength(4096)] string? BackendKey = null,
+    [MaxItemLength(200)] IReadOnlyList<string>? Models = null,
+    decimal? PriceIn = null,
+    decimal? PriceOut = null,
+    decimal? PriceCached = null,
+    [MaxLength(64)] string? Audience = null,
+    int? Concurrency = null
+) : IRequest<IReadOnlyList<OfferedModel>>;
+
+/// <summary>Lists the models that this peer sells, and the models that it can use.</summary>
+[Method("models.list"), Repeatable]
+public sealed record ModelsList : IRequest<ModelCatalog>;
+
+/// <summary>Stops selling a model, and returns it.</summary>
+/// <param name="Name">The model's name.</param>
+[Method("models.remove")]
+public sealed record ModelsRemove([MaxLength(200)] string Name) : IRequest<OfferedModel>;
+
+/// <summary>Creates an inference key, which allows only the model endpoints under /v1. Only this call returns the key's secret.</summary>
+/// <param name="Name">The key's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.</param>
+/// <param name="Limit">The maximum amount, in USDC, that the key can spend in total. With 0, the key can use only free models.</param>
+[Method("models.key.create")]
+public sealed record ModelsKeyCreate([MaxLength(64)] string Name, decimal Limit = 1) : IRequest<CreatedModelKey>;
+
+/// <summary>Lists the inference keys and their spending, without their secrets.</summary>
+[Method("models.key.list"), Repeatable]
+public sealed record ModelsKeyList : IRequest<IReadOnlyList<ModelKey>>;
+
+/// <summary>Revokes and deletes an inference key, and returns it. A paid request in flight ends at its next voucher batch.</summary>
+/// <param name="Name">The key's name.</param>
+[Method("models.key.revoke")]
+public sealed record ModelsKeyRevoke([MaxLength(64)] string Name) : IRequest<ModelKey>;
+
+/// <summary>The models that a peer sells and can use.</summary>
+/// <param name="Sold">The models that this peer sells.</param>
+/// <param name="Available">The models that this peer can use, including its own, with one entry per seller.</param>
+public sealed record ModelCatalog(IReadOnlyList<OfferedModel> Sold, IReadOnlyList<AvailableModel> Available);
+
+/// <summary>A model that this peer sells.</summary>
+/// <param name="Name">The model's name. Its earnings are listed under "model:" and this name.</param>
+/// <param name="PriceIn">The price of input tokens, in USDC per million.</param>
+/// <param name="PriceOut">The price of output tokens, in USDC per million.</param>
+/// <param name="PriceCached">The price of cached input tokens, in USDC per million.</param>
+/// <param name="Features">The supported features: "chat", "embeddings", "tools" and "images".</param>
+/// <param name="ContextTokens">The size of the context, in tokens, or null if it is unknown.</param>
+/// <param name="Audience">The peers that can use the model: "public", "private" or a circle's name.</param>
+/// <param name="Backend">The URL of the model server.</param>
+/// <param name="Concurrency">The maximum number of concurrent requests to the server.</param>
+public sealed record OfferedModel(
+    string Name,
+    decimal PriceIn,
+    decimal PriceOut,
+    decimal PriceCached,
+    IReadOnlyList<string> Features,
+    int? ContextTokens,
+    string? Audience,
+    string Backend,
+    int Concurrency
+);
+
+/// <summary>One seller's offer of a model that this peer can use.</summary>
+/// <param name="Name">The model's name.</param>
+/// <param name="PriceIn">The price of input tokens, in USDC per million.</param>
+/// <param name="PriceOut">The price of output tokens, in USDC per million.</param>
+/// <param name="PriceCached">The price of cached input tokens, in USDC per million.</param>
+/// <param name="Features">The supported features: "chat", "embeddings", "tools" and "images".</param>
+/// <param name="ContextTokens">The size of the context, in tokens, or null if it is unknown.</param>
+/// <param name="Seller">The seller's peer ID.</param>
+/// <param name="Trust">The seller's relation to this peer: "own", "circle" (a member or a trusted peer) or "stranger".</param>
+public sealed record AvailableModel(
+    string Name,
+    decimal PriceIn,
+    decimal PriceOut,
+    decimal PriceCached,
+    IReadOnlyList<string> Features,
+    int? ContextTokens,
+    string Seller,
+    string Trust
+);
+
+/// <summary>An inference key.</summary>
+/// <param name="Name">The key's name.</param>
+/// <param name="Limit">The maximum amount, in USDC, that the key can spend in total.</param>
+/// <param name="Spent">The amount spent, in USDC. It includes the reservations of requests that a crash interrupted.</param>
+/// <param name="Reserved">The amount, in USDC, that is reserved for requests in flight.</param>
+/// <param name="CreatedAt">The creation time.</param>
+public sealed record ModelKey(string Name, decimal Limit, decimal Spent, decimal Reserved, DateTimeOffset CreatedAt);
+
+/// <summary>A new inference key.</summary>
+/// <param name="Name">The key's name.</param>
+/// <param name="Limit">The maximum amount, in USDC, that the key can spend in total.</param>
+/// <param name="Secret">The API key for model clients. The peer stores only its hash.</param>
+public sealed record CreatedModelKey(string Name, decimal Limit, string Secret);

@@ -1,0 +1,104 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Inference.Keys;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Microsoft.Extensions.DependencyInjection;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>models.*</c> API methods.</summary>
+internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, InferenceKeys keys, IServiceProvider services)
+{
+    // Selling waits for the backend to list its models.
+    private static readonly TimeSpan SellTimeout = TimeSpan.FromMinutes(2);
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.ModelsSell r, CancellationToken ct) => AskAsync(ToCommand(r), SellTimeout, ct)),
+            ApiMethod.Create(
+                async (Dto.ModelsList _, CancellationToken ct) =>
+                    new Dto.ModelCatalog(
+                        await AskAsync(new ModelCommands.List(), null, ct),
+                        ApiResults.MapAll(await services.GetRequiredService<IInference>().ListAsync(ct), ToApi)
+                    )
+            ),
+            ApiMethod.Create(async (Dto.ModelsRemove r, CancellationToken ct) => (await AskAsync(new ModelCommands.Remove(r.Name), null, ct))[0]),
+            ApiMethod.Create(
+                async (Dto.ModelsKeyCreate r, CancellationToken _) =>
+                {
+                    var (created, secret) = await keys.CreateAsync(r.Name, r.Limit.ToAmount(Currency.Usdc));
+                    var key = ToApi(created);
+                    return new Dto.CreatedModelKey(key.Name, key.Limit, secret);
+                }
+            ),
+            ApiMethod.Create(async (Dto.ModelsKeyList _, CancellationToken _) => ApiResults.MapAll(await keys.ListAsync(), key => ToApi(key))),
+            ApiMethod.Create(async (Dto.ModelsKeyRevoke r, CancellationToken _) => ToApi(await keys.RevokeAsync(r.Name))),
+        ];
+
+    private async Task<IReadOnlyList<Dto.OfferedModel>> AskAsync(object command, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        ApiResults.MapAll((await actors.AskAsync<ActorKeys.Models, SoldModels>(command, timeout, cancellationToken)).Models, ToApi);
+
+    private ModelCommands.Sell ToCommand(Dto.ModelsSell r) =>
+        new(ParseBackend(r.Backend), r.Models ?? [], ParsePrice(r), r.Audience is null ? null : CircleMethods.ResolveAudience(directory, r.Audience))
+        {
+            ApiKey = r.BackendKey is null || (r.BackendKey.Length > 0 && r.BackendKey.All(c => c is > ' ' and <= '~'))
+                ? r.BackendKey
+                : throw JsonRpcException.BadParams("Invalid backend key: expected printable ASCII characters without spaces or line breaks."),
+            Concurrency = r.Concurrency,
+        };
+
+    // Results and errors show the URL, so it must not be able to carry a secret.
+    private static Uri? ParseBackend(string? text) =>
+        text is null ? null
+        : Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" } ? url
+        : throw JsonRpcException.BadParams(
+            "Invalid 'backend': expected an http or https URL without credentials or a query, such as http://127.0.0.1:11434."
+        );
+
+    private static ModelPrice? ParsePrice(Dto.ModelsSell r) =>
+        r.PriceIn is { } input ? new ModelPrice(ToMicro(input), ToMicro(r.PriceCached ?? input), ToMicro(r.PriceOut ?? input))
+        : (r.PriceOut ?? r.PriceCached) is null ? null
+        : throw JsonRpcException.BadParams("The input price is missing. Pass 'priceIn' too. It can be 0.");
+
+    private static ulong ToMicro(decimal usdc) => usdc.ToAmount(Currency.Usdc).MicroUnits;
+
+    private static decimal ToUsdc(ulong micro) => Amount.MicroUsdc(micro).ToDecimal();
+
+    private static IReadOnlyList<string> ToApi(ModelFeatures features) =>
+        ApiResults.MapAll(Enum.GetValues<ModelFeatures>().Where(feature => (features & feature) != 0), ApiResults.FormatEnum);
+
+    private Dto.OfferedModel ToApi(SoldModel model) =>
+        new(
+            model.Offer.Name,
+            ToUsdc(model.Offer.Price.Input),
+            ToUsdc(model.Offer.Price.Output),
+            ToUsdc(model.Offer.Price.CachedInput),
+            ToApi(model.Offer.Features),
+            model.Offer.ContextTokens > 0 ? model.Offer.ContextTokens : null,
+            directory.GetAudienceName(model.Offer.Audience),
+            model.Backend.Url.ToString(),
+            model.Concurrency
+        );
+
+    private static Dto.AvailableModel ToApi(ModelListing model) =>
+        new(
+            model.Model,
+            ToUsdc(model.Price.Input),
+            ToUsdc(model.Price.Output),
+            ToUsdc(model.Price.CachedInput),
+            ToApi(model.Features),
+            model.ContextTokens > 0 ? model.ContextTokens : null,
+            model.Seller,
+            ApiResults.FormatEnum(model.Relation)
+        );
+
+    private static Dto.ModelKey ToApi(Reply<InferenceKey> reply) =>
+        reply.Value is { } key
+            ? new(key.Name, key.Limit.ToDecimal(), key.Spent.ToDecimal(), key.Reserved.ToDecimal(), key.CreatedAt)
+            : throw JsonRpcException.FromRefusal(reply.Refusal!);
+}

@@ -1,0 +1,166 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Help;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace models</c> command.</summary>
+internal static class ModelsCommand
+{
+    private const string PriceNote = "Prices are in USDC per million tokens.";
+
+    private static readonly string[] OfferColumns = ["name", "priceIn", "priceOut", "priceCached", "contextTokens"];
+
+    public static Command Create() =>
+        new("models", "Sell language models, and use those of other peers.")
+        {
+            Sell(),
+            List(),
+            Remove(),
+            new Command("key", "Manage inference keys, which allow only model requests.") { CreateKey(), ListKeys(), RevokeKey() },
+        };
+
+    private static Command Sell()
+    {
+        var backend = new Option<string?>("--backend")
+        {
+            Description = "The URL of an Ollama, llama.cpp, vLLM or other OpenAI-compatible server (default: detect the servers on this machine).",
+        };
+        var keyVariable = new Option<string?>("--backend-key-env") { Description = "The name of the environment variable that holds the server's API key." };
+        var models = new Option<string[]>("--model") { Description = "A model to sell. Can be repeated (default: all of the server's models)." };
+        var input = CreateAmountOption("--price-in", "The price of input tokens, in USDC per million (default: free).");
+        var output = CreateAmountOption("--price-out", "The price of output tokens, in USDC per million (default: the input price).");
+        var cached = CreateAmountOption("--price-cached", "The price of cached input tokens, in USDC per million (default: the input price).");
+        var audience = new Option<string?>("--audience")
+        {
+            Description = "The peers that can use the models: public, private or a circle's name (default: public with a price, and otherwise your circle).",
+        };
+        var concurrency = new Option<int?>("--concurrency")
+        {
+            Description = "The maximum number of concurrent requests to the server (default: the number that the server reports).",
+        };
+        var command = new Command("sell", "Offer the models of a model server.") { backend, keyVariable, models, input, output, cached, audience, concurrency };
+        return command.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "models.sell",
+                    new JsonObject
+                    {
+                        ["backend"] = parsed.GetValue(backend),
+                        ["backendKey"] = parsed.GetValue(keyVariable) is { } variable ? ReadKey(variable) : null,
+                        ["models"] = ToolsCommand.ToJsonArray(parsed.GetValue(models) ?? []),
+                        ["priceIn"] = parsed.GetValue(input),
+                        ["priceOut"] = parsed.GetValue(output),
+                        ["priceCached"] = parsed.GetValue(cached),
+                        ["audience"] = parsed.GetValue(audience),
+                        ["concurrency"] = parsed.GetValue(concurrency),
+                    },
+                    ct
+                ),
+            sold =>
+            {
+                PrintSold(sold);
+                Print.Lines(PriceNote);
+                if (sold!.AsArray().Any(model => (string?)model!["audience"] == "private"))
+                {
+                    Print.Lines("Only this peer can use a private model. To share it, sell it again with --audience public or --audience CIRCLE.");
+                }
+            }
+        );
+    }
+
+    private static Command List() =>
+        new Command("list", "List the models that this peer sells and can use.").WithApiCall(
+            (_, client, ct) => client.CallAsync("models.list", null, ct),
+            (parsed, catalog) =>
+            {
+                if (catalog!["sold"]!.AsArray().Count > 0)
+                {
+                    PrintSold(catalog["sold"]);
+                }
+
+                if (catalog["available"]!.AsArray().Count == 0)
+                {
+                    Print.Lines(
+                        "No models are available. Run 'hyperspace models sell' on this peer or on a circle member. "
+                            + "To use strangers' models, start the peer with --model-strangers."
+                    );
+                    return;
+                }
+
+                Print.Lines("Available to this peer:");
+                Print.Table(catalog["available"], [.. OfferColumns, "features", "seller", "trust"]);
+                Print.Lines($"{PriceNote}\nTo use a model, create a key with 'hyperspace models key create NAME', and set these variables:");
+                PrintEnvironment(parsed, "KEY");
+            }
+        );
+
+    private static Command Remove()
+    {
+        var name = new Argument<string>("NAME") { Description = ApiHelp.For<ModelsRemove>(nameof(ModelsRemove.Name)) };
+        return new Command("remove", "Stop selling a model.") { name }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("models.remove", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
+            model => Print.Lines($"Stopped selling {model!["name"]}.")
+        );
+    }
+
+    private static Command CreateKey()
+    {
+        var name = new Argument<string>("NAME") { Description = ApiHelp.For<ModelsKeyCreate>(nameof(ModelsKeyCreate.Name)) };
+        var limit = CreateAmountOption("--limit", ApiHelp.For<ModelsKeyCreate>(nameof(ModelsKeyCreate.Limit)));
+        return new Command("create", "Create a key with a spending limit, and print its secret once.") { name, limit }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync("models.key.create", new JsonObject { ["name"] = parsed.GetValue(name), ["limit"] = parsed.GetValue(limit) }, ct),
+            (parsed, key) =>
+            {
+                // Only the variables go to stdout, so that a shell can evaluate the output.
+                Console.Error.WriteLine($"Created key '{key!["name"]}', which can spend {key["limit"]} USDC in total. Its secret is shown only once.");
+                PrintEnvironment(parsed, $"{key["secret"]}");
+            }
+        );
+    }
+
+    private static Command ListKeys() =>
+        new Command("list", "List the keys and their spending, in USDC.").WithApiCall(
+            (_, client, ct) => client.CallAsync("models.key.list", null, ct),
+            keys => Print.Table(keys, ["name", "limit", "spent", "reserved", "createdAt"])
+        );
+
+    private static Command RevokeKey()
+    {
+        var name = new Argument<string>("NAME") { Description = ApiHelp.For<ModelsKeyRevoke>(nameof(ModelsKeyRevoke.Name)) };
+        return new Command("revoke", "Revoke and delete a key.") { name }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("models.key.revoke", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
+            key => Print.Lines($"Revoked key '{key!["name"]}', which spent {key["spent"]} of {key["limit"]} USDC.")
+        );
+    }
+
+    private static Option<string?> CreateAmountOption(string name, string description)
+    {
+        var option = new Option<string?>(name) { Description = description };
+        option.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
+        return option;
+    }
+
+    // The error omits the name, because a user may have passed the key itself.
+    private static string ReadKey(string variable) =>
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } key
+            ? key
+            : throw CommandException.Usage("--backend-key-env: the environment variable is not set. Export the key, and pass the variable's name without '$'.");
+
+    private static void PrintSold(JsonNode? models)
+    {
+        Print.Lines("Sold by this peer:");
+        Print.Table(models, [.. OfferColumns, "audience", "backend", "concurrency"]);
+    }
+
+    private static void PrintEnvironment(ParseResult parsed, string key)
+    {
+        var origin = PeerLocation.Read(parsed.GetValue(CommonOptions.Data)!.FullName)?.Url.GetLeftPart(UriPartial.Authority);
+        Print.Lines($"export OPENAI_BASE_URL={origin}/v1 OPENAI_API_KEY={key}\nexport ANTHROPIC_BASE_URL={origin} ANTHROPIC_API_KEY={key}");
+    }
+}

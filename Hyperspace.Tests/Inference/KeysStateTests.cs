@@ -1,0 +1,111 @@
+using FsCheck.Xunit;
+using Google.Protobuf;
+using Hyperspace.Actors.Inference.Keys;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Tests.Inference;
+
+public class KeysStateTests
+{
+    private const ulong Limit = 600;
+    private static readonly InferenceKey Key = CreateKey("app", 0);
+
+    [Property(MaxTest = 300)]
+    public void Payments_never_exceed_the_limit_under_any_interleaving_and_crash((byte Action, byte Request, byte Micro)[] steps)
+    {
+        var state = KeysState.Empty.Apply(Key);
+        var journal = state;
+
+        // The amounts that requests in flight may pay, and the amount that finished requests have paid.
+        var (granted, paid, hasCrashed) = (new Dictionary<string, ulong>(), 0UL, false);
+        foreach (var (action, request, micro) in steps)
+        {
+            var id = $"r{request % 4}";
+            if (action % 8 == 7)
+            {
+                // The requests survive, as they do when only the actor restarts.
+                (state, hasCrashed) = (RoundTrip(journal), true);
+            }
+            else if (action % 8 > 4)
+            {
+                granted.Remove(id, out var allowed);
+                paid += Math.Min(allowed, micro);
+                Assert.True(Run(new KeyCommand.Commit(Key.Id, id, Amount.MicroUsdc(Math.Min(allowed, micro)))));
+            }
+            else
+            {
+                var total = granted.GetValueOrDefault(id) + micro;
+                var fits = paid + Sum() + micro <= Limit;
+                var isGranted = Run(new KeyCommand.Reserve(Key.Id, id, Amount.MicroUsdc(total)));
+                Assert.True(hasCrashed || isGranted == fits);
+                granted[id] = isGranted ? total : total - micro;
+            }
+
+            var key = state.Keys[Key.Id];
+            Assert.InRange((key.Spent + key.Reserved).MicroUnits, paid + Sum(), Limit);
+            Assert.True(hasCrashed || (key.Spent.MicroUnits, key.Reserved.MicroUnits) == (paid, Sum()));
+        }
+
+        ulong Sum() => granted.Values.Aggregate(0UL, (a, b) => a + b);
+
+        bool Run(KeyCommand command)
+        {
+            if (state.Decide(command).Value is not { } changed)
+            {
+                return false;
+            }
+
+            journal = state.MustPersist(changed) ? journal.Apply(RoundTrip(changed)) : journal;
+            state = state.Apply(changed);
+            return true;
+        }
+    }
+
+    [Fact]
+    public void Request_of_a_revoked_key_is_refused_even_if_it_is_free_and_the_name_is_reused()
+    {
+        var state = KeysState.Empty.Apply(Key);
+        state = state.Apply(state.Decide(new KeyCommand.Revoke("app")).Value!);
+        state = state.Apply(state.Decide(new KeyCommand.Create(CreateKey("app", 1))).Value!);
+        Assert.Equal(ErrorCodes.OperationDenied, state.Decide(new KeyCommand.Reserve(Key.Id, "r", Amount.MicroUsdc(0))).Refusal?.Code);
+    }
+
+    [Theory]
+    [InlineData("", ErrorCodes.InvalidParams)]
+    [InlineData("-x", ErrorCodes.InvalidParams)]
+    [InlineData("a b", ErrorCodes.InvalidParams)]
+    [InlineData("key-7", ErrorCodes.Conflict)]
+    [InlineData("another", ErrorCodes.TooLarge)]
+    public void Invalid_duplicate_or_surplus_key_is_refused(string name, string code)
+    {
+        var full = Enumerable.Range(0, KeyLimits.MaxKeys).Aggregate(KeysState.Empty, (state, i) => state.Apply(CreateKey($"key-{i}", (byte)i)));
+        Assert.Equal(code, full.Decide(new KeyCommand.Create(CreateKey(name, 255))).Refusal?.Code);
+    }
+
+    [Fact]
+    public void Reservations_are_bounded_but_a_request_in_flight_can_continue()
+    {
+        var state = KeysState.Empty.Apply(Key with { Limit = Amount.MicroUsdc(Amount.Scale) });
+        for (var i = 0; i < KeyLimits.MaxReservations; i++)
+        {
+            state = state.Apply(state.Decide(new KeyCommand.Reserve(Key.Id, $"r{i}", Amount.MicroUsdc(1))).Value!);
+        }
+
+        Assert.Equal(ErrorCodes.RateLimited, state.Decide(new KeyCommand.Reserve(Key.Id, "new", Amount.MicroUsdc(1))).Refusal?.Code);
+        Assert.Null(state.Decide(new KeyCommand.Reserve(Key.Id, "r0", Amount.MicroUsdc(2))).Refusal);
+    }
+
+    [Fact]
+    public void Journal_bytes_are_stable()
+    {
+        var key = Key with { SecretHash = ByteString.CopyFrom(9), UsedMicro = 5, IsRevoked = true };
+        Assert.Equal("0a0361707012010918d804200528013001", Convert.ToHexStringLower(KeysJournal.Format.ToBytes(key)));
+    }
+
+    private static InferenceKey CreateKey(string name, byte seed) =>
+        new(name, Amount.MicroUsdc(Limit), DateTimeOffset.FromUnixTimeMilliseconds(1)) { SecretHash = ByteString.CopyFrom([seed, .. new byte[31]]) };
+
+    private static T RoundTrip<T>(T record)
+        where T : class => (T)KeysJournal.Format.FromBytes(KeysJournal.Format.GetManifest(record), KeysJournal.Format.ToBytes(record));
+}
