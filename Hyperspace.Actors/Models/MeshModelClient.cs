@@ -84,6 +84,7 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
                 404 when routing.Audience.IsPrivate => $"the text is private, and this peer does not sell the mesh model '{model}' itself",
                 404 when !routing.Audience.IsPublic => $"the text belongs to a circle, and no member sells the mesh model '{model}'",
                 404 => $"no permitted peer sells the mesh model '{model}' (see 'hyperspace models list')",
+                403 => $"a guard denied the request to the mesh model '{model}', or only strangers sell the model (see --model-strangers)",
                 402 => $"the request to the mesh model '{model}' exceeds a spending or credit limit",
                 _ => $"the mesh model '{model}' failed with status {error.Status}",
             }

@@ -20,7 +20,7 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
     public async Task<Reply<CheckResult[]>> CheckAsync(string model, string? seller, string? reference, CancellationToken cancellationToken)
     {
         var all = await inference.ListAsync(cancellationToken).ConfigureAwait(false);
-        var listings = all.Where(listing => listing.Model == model && listing.Features.HasFlag(ModelFeatures.Chat)).ToList();
+        var listings = all.Where(listing => WithoutTag(listing.Model) == WithoutTag(model) && listing.Features.HasFlag(ModelFeatures.Chat)).ToList();
         var trusted = listings
             .Where(listing => listing.Relation != SellerRelation.Stranger && (reference ?? listing.Seller) == listing.Seller)
             .OrderBy(listing => listing.Relation)
@@ -41,6 +41,9 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
             ? results
             : new Refusal(ErrorCodes.NotFound, $"Found no other seller of the chat model '{model}' to check. Nothing was paid. See 'hyperspace models list'.");
     }
+
+    // Ollama adds this tag to the names of its models.
+    private static string WithoutTag(string model) => model.EndsWith(":latest", StringComparison.Ordinal) ? model[..model.LastIndexOf(':')] : model;
 
     private async Task<CheckResult> CheckAsync(ModelListing seller, ModelListing? reference, bool isReferenceChosen, CancellationToken cancellationToken)
     {
@@ -104,7 +107,8 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
         async Task<IReadOnlyList<TokenLogprob>> ProbeAsync(ChatRequest probe, ModelListing target, string role)
         {
             string? logprobs = null;
-            await foreach (var next in inference.ChatAsync(probe, new InferenceOptions { Seller = target.Seller }, linked.Token).ConfigureAwait(false))
+            var (request, options) = (probe with { Model = target.Model }, new InferenceOptions { Seller = target.Seller });
+            await foreach (var next in inference.ChatAsync(request, options, linked.Token).ConfigureAwait(false))
             {
                 logprobs ??= (next as ChatEvent.Text)?.Logprobs ?? (next as ChatEvent.Reasoning)?.Logprobs;
                 cost += (next as ChatEvent.Finished)?.CostMicro ?? 0;
