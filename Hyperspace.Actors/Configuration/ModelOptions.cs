@@ -8,4 +8,7 @@ public sealed record ModelOptions
 
     /// <summary>The maximum input or output price, in micro-USDC per million tokens. A seller with a higher price is not used. The default is 50 USDC.</summary>
     public ulong MaxPriceMicro { get; init; } = 50_000_000;
+
+    /// <summary>The probability, from 0 to 1, that a completed chat request triggers a spot check of its seller. The default is 0.</summary>
+    public double CheckRate { get; init; }
 }

@@ -152,6 +152,13 @@ internal sealed class StartOptions
         Description = "The maximum price of a model, in USDC per million input or output tokens (default: 50). [env: HYPERSPACE_MODEL_MAX_PRICE]",
     };
 
+    private readonly Option<string?> _modelChecks = new("--model-checks")
+    {
+        Description =
+            "The fraction of chat requests, from 0 to 1, after which the seller's model is compared with a trusted seller's. "
+            + "Checks are paid (default: 0). [env: HYPERSPACE_MODEL_CHECKS]",
+    };
+
     private readonly StripeOption _stripe = new();
     private readonly ModelEndpointOption _reflector = new(
         "--reflector",
@@ -227,6 +234,7 @@ internal sealed class StartOptions
             _stripe.Url,
             _modelStrangers,
             _modelMaxPrice,
+            _modelChecks,
             _reflector.Option,
             _planner.Option,
             _embedder.Option,
@@ -293,6 +301,7 @@ internal sealed class StartOptions
             {
                 AllowsStrangers = Settings.IsSet(parsed, _modelStrangers, "MODEL_STRANGERS"),
                 MaxPriceMicro = ParseMicroUsdc(Settings.Resolve(parsed, _modelMaxPrice, "MODEL_MAX_PRICE", "50")),
+                CheckRate = ParseFraction(Settings.Resolve(parsed, _modelChecks, "MODEL_CHECKS", "0")),
             },
             Deposits = _deposits.Read(parsed),
             Retention = _retention.Read(parsed),
@@ -368,6 +377,11 @@ internal sealed class StartOptions
             "public" => ShareMode.Public,
             _ => throw CommandException.Usage($"{setting.Source}: invalid value '{setting.Text}'. Specify none, outlines or public."),
         };
+
+    private static double ParseFraction((string Text, string Source) setting) =>
+        double.TryParse(setting.Text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var fraction) && fraction is >= 0 and <= 1
+            ? fraction
+            : throw CommandException.Usage($"{setting.Source}: invalid fraction '{setting.Text}'. Specify a number from 0 to 1, such as 0.05.");
 
     private static ulong ParseCalls((string Text, string Source) setting) =>
         long.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var calls)
