@@ -62,6 +62,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         "lessons.review",
         "matrix.unregister",
         "memory.get",
+        "models.check",
         "micropayments.channel.open",
         "micropayments.channel.transfer",
         "micropayments.channel.transferred",

@@ -60,6 +60,7 @@ internal static class ApiMethods
                 services.GetRequiredService<PeerSearch>(),
                 services.GetRequiredService<ApiSearch>()
             ),
+            .. ModelCheckMethods.All(services),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. new TaskMethods(

@@ -100,6 +100,6 @@ internal static class MatrixMethods
             hit.Capability.PeerId,
             query,
             ApiResults.ToTrust(hit.Relation),
-            hit.Source.ToString().ToLowerInvariant()
+            ApiResults.FormatEnum(hit.Source)
         );
 }
