@@ -34,6 +34,15 @@ public abstract record ChatEvent
     /// <param name="Arguments">The next part of the arguments' JSON text. May be empty.</param>
     public sealed record ToolCall(int Index, string? Id, string? Name, string Arguments) : Output;
 
+    /// <summary>A message of the payment protocol, such as a receipt. It occurs only in sales over HTTP 402.</summary>
+    /// <param name="Frame">The message as a complete server-sent event or comment.</param>
+    /// <param name="Header">The header to send instead if the response has not started, or null to start a stream with the frame.</param>
+    public sealed record Payment(string Frame, (string Name, string Value)? Header = null) : ChatEvent
+    {
+        /// <summary>Creates a message that is a header, or else a comment of the same form. Clients that know only the chat API ignore comments.</summary>
+        public static Payment FromHeader(string name, string value) => new($": {name}: {value}\n\n", (name, value));
+    }
+
     /// <summary>Ends a complete response.</summary>
     /// <param name="Reason">The chat API's finish reason: <c>stop</c>, <c>length</c>, <c>tool_calls</c> or <c>content_filter</c>.</param>
     /// <param name="Usage">The usage that the backend reported.</param>

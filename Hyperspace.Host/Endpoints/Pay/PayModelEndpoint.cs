@@ -1,0 +1,89 @@
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Inference.Sales;
+using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Inference;
+using Microsoft.AspNetCore.Http;
+
+namespace Hyperspace.Host.Endpoints.Pay;
+
+/// <summary>Serves OpenAI's chat completions API on the pay listener. Listing the models is free.</summary>
+/// <param name="sales">The seller.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="stopping">Fires when the server stops. A stopping server waits for open requests, and a response can take minutes.</param>
+internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, CancellationToken stopping)
+{
+    private const string EventStream = "text/event-stream";
+
+    /// <summary>Serves a request under <c>/v1</c>. Returns the response that remains to be sent, or null.</summary>
+    public async Task<SaleResponse?> ServeAsync(HttpContext context)
+    {
+        try
+        {
+            switch (context.Request.Method, context.Request.Path.Value)
+            {
+                case ("GET", "/v1/models"):
+                    JsonArray models = [.. sales.Offers.Select(Describe)];
+                    await ChatResponder.SendJsonAsync(context, StatusCodes.Status200OK, new JsonObject { ["object"] = "list", ["data"] = models });
+                    return null;
+                case ("POST", "/v1/chat" or "/v1/chat/completions"):
+                    return await ChatAsync(context);
+                default:
+                    throw new ModelRequestException(new ModelError(404, "not_found", "Not found. Use GET /v1/models or POST /v1/chat/completions."));
+            }
+        }
+        catch (ModelRequestException e)
+        {
+            await ChatResponder.SendJsonAsync(context, e.Error.Status, e.Error.ToOpenAiJson());
+            return null;
+        }
+    }
+
+    private static JsonObject Describe(ModelOffer offer)
+    {
+        var entry = ModelListFormat.CreateEntry(offer.Name, "hyperspace", offer.ContextTokens);
+        entry["price_per_million_tokens"] = new JsonObject
+        {
+            ["currency"] = "USDC",
+            ["input"] = ChatEncoder.ToUsdc(offer.Price.Input),
+            ["cached_input"] = ChatEncoder.ToUsdc(offer.Price.CachedInput),
+            ["output"] = ChatEncoder.ToUsdc(offer.Price.Output),
+        };
+        return entry;
+    }
+
+    private async Task<SaleResponse?> ChatAsync(HttpContext context)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
+        var body = await ModelRequestBody.ReadAsync(context, PayLimits.MaxRequestBytes, context.RequestAborted);
+        using var document = body.IsEmpty ? null : ModelRequestBody.Parse(body);
+        var (json, headers) = (document?.RootElement, context.Request.Headers);
+        var isStream = json?.IsTrue("stream") == true;
+        var request = new ChatSaleRequest(
+            context.Request.Path + context.Request.QueryString,
+            Convert.ToHexStringLower(SHA256.HashData(body.Span)),
+            PayServer.Values(headers.Authorization),
+            PayServer.Values(headers["PAYMENT-SIGNATURE"])
+        )
+        {
+            Chat = json is { } root ? ChatRequestBuilder.Validate(JsonObject.Create(root)!) : null,
+            IsStream = isStream,
+
+            // mppx sends this header when it reads the stream itself. An OpenAI client that only uses its fetch would mistake payment events for chunks.
+            ReadsPaymentEvents = isStream && headers.Accept == EventStream,
+            PaymentSession = PayServer.Values(headers["Payment-Session"]),
+        };
+        var includeUsage = json is { } options && ChatCompletionsEncoder.IncludesUsage(options);
+        return await sales.ServeAsync(request, RespondAsync, context.RequestAborted);
+
+        async Task RespondAsync(IAsyncEnumerable<ChatEvent> events, CancellationToken overdue)
+        {
+            await using var abort = overdue.Register(context.Abort);
+            var encoder = new ChatCompletionsEncoder(request.Chat?.Model ?? "", Guid.NewGuid().ToString("N"), time.GetUtcNow(), includeUsage);
+            var responder = new ChatResponder(context, encoder, time);
+            await (isStream ? responder.StreamAsync(events, ended.Token) : responder.SendWholeAsync(events, ended.Token));
+        }
+    }
+}
