@@ -8,6 +8,7 @@ using Hyperspace.Actors.Cluster.Forwarding;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
@@ -252,6 +253,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                     pay,
                     options.Pay!,
                     app.Services.GetRequiredService<ToolSales>(),
+                    app.Services.GetRequiredService<ModelSales>(),
+                    app.Services.GetRequiredService<TimeProvider>(),
                     app.Services.GetRequiredService<ILoggerFactory>(),
                     cancellationToken
                 );

@@ -13,6 +13,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.Micropayments.Charge;
 using Microsoft.Extensions.DependencyInjection;

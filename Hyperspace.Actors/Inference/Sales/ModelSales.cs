@@ -31,36 +31,27 @@ public sealed class ModelSales
     /// <summary>The models that are for sale, ordered by name.</summary>
     public IEnumerable<ModelOffer> Offers => _host.Models.Select(model => model.Offer).Where(IsForSale).OrderBy(offer => offer.Name, StringComparer.Ordinal);
 
-    /// <summary>Serves a request. Returns a payment challenge or a session's receipt, or null if the response was passed to <paramref name="respond"/>.</summary>
+    /// <summary>Serves a request. Returns a challenge or a session's receipt, an error, or neither if <paramref name="respond"/> was called.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="respond">Sends the completion, or the error that rejects the request.</param>
+    /// <param name="respond">Sends the completion.</param>
     /// <param name="disconnected">Fires when the client disconnects. The client then pays for the usage so far.</param>
-    public async Task<SaleResponse?> ServeAsync(ChatSaleRequest request, ChatSaleResponder respond, CancellationToken disconnected)
+    public async Task<(SaleResponse? Response, ModelError? Error)> ServeAsync(ChatSaleRequest request, ChatSaleResponder respond, CancellationToken disconnected)
     {
         _traffic?.RecordSale();
         var (quote, error) = request.Chat is { } chat ? Quote(chat) : default;
         if (error is not null || _tools.Payments is not { } payments)
         {
-            return await RejectAsync(error ?? new ModelError(503, "unavailable", "This peer is still starting. Try again shortly.")).ConfigureAwait(false);
+            return (null, error ?? new ModelError(503, "unavailable", "This peer is still starting. Try again shortly."));
         }
 
         using var checkout = new ChatCheckout(payments, _permitsInUse, request, quote, _time);
-        switch (await checkout.RunAsync().ConfigureAwait(false))
+        var result = await checkout.RunAsync().ConfigureAwait(false);
+        if (result is CheckoutResult.Paid paid)
         {
-            case CheckoutResult.Paid paid:
-                await new ChatSale(_host, quote!, paid.Payment, request.IsStream, _time).RunAsync(respond, disconnected).ConfigureAwait(false);
-                return null;
-            case CheckoutResult.Rejected rejected:
-                return await RejectAsync(rejected.Error).ConfigureAwait(false);
-            case var answered:
-                return ((CheckoutResult.Answered)answered).Response;
+            await new ChatSale(_host, quote!, paid.Payment, request.IsStream, _time).RunAsync(respond, disconnected).ConfigureAwait(false);
         }
 
-        async Task<SaleResponse?> RejectAsync(ModelError reason)
-        {
-            await respond(new ChatEvent[] { new ChatEvent.Failed(reason) }.ToAsyncEnumerable(), CancellationToken.None).ConfigureAwait(false);
-            return null;
-        }
+        return ((result as CheckoutResult.Answered)?.Response, (result as CheckoutResult.Rejected)?.Error);
     }
 
     private static bool IsForSale(ModelOffer offer) => offer is { Audience.IsPublic: true, Price.IsZero: false } && offer.Features.HasFlag(ModelFeatures.Chat);

@@ -36,9 +36,21 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
         }
         catch (ModelRequestException e)
         {
-            await ChatResponder.SendJsonAsync(context, e.Error.Status, e.Error.ToOpenAiJson());
+            await SendErrorAsync(context, e.Error);
             return null;
         }
+    }
+
+    // mppx reads every response of its sse method as an event stream, whatever the status, so it would mistake a JSON error for an empty completion.
+    private static Task SendErrorAsync(HttpContext context, ModelError error)
+    {
+        if (context.Request.Headers.Accept != EventStream || !context.Request.Headers.ContainsKey("Accept-Payment"))
+        {
+            return ChatResponder.SendJsonAsync(context, error.Status, error.ToOpenAiJson());
+        }
+
+        (context.Response.StatusCode, context.Response.ContentType) = (error.Status, EventStream);
+        return context.Response.WriteAsync($"data: {error.ToOpenAiJson().ToJsonString(JsonText.Plain)}\n\n");
     }
 
     private static JsonObject Describe(ModelOffer offer)
@@ -76,7 +88,8 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
             PaymentSession = PayServer.Values(headers["Payment-Session"]),
         };
         var includeUsage = json is { } options && ChatCompletionsEncoder.IncludesUsage(options);
-        return await sales.ServeAsync(request, RespondAsync, context.RequestAborted);
+        var (response, error) = await sales.ServeAsync(request, RespondAsync, context.RequestAborted);
+        return error is null ? response : throw new ModelRequestException(error);
 
         async Task RespondAsync(IAsyncEnumerable<ChatEvent> events, CancellationToken overdue)
         {

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using System.Web;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
@@ -19,8 +20,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.Pay;
 
 /// <summary>
-/// Sells priced tools to any HTTP client at <c>/pay/{toolId}</c>. Clients do not need the API token. The server has its own listener, so overloading it does
-/// not block the local API. It limits request sizes, durations, connections and the request rate per IP address.
+/// Sells priced tools at <c>/pay/{toolId}</c> and models under <c>/v1</c> to any HTTP client, without the API token. The server has its own listener, so
+/// overloading it does not block the local API. It limits request sizes, durations, connections and the request rate per IP address.
 /// </summary>
 internal sealed class PayServer : IAsyncDisposable
 {
@@ -63,6 +64,8 @@ internal sealed class PayServer : IAsyncDisposable
         Socket socket,
         PayOptions options,
         ToolSales sales,
+        ModelSales models,
+        TimeProvider time,
         ILoggerFactory loggers,
         CancellationToken cancellationToken
     )
@@ -80,7 +83,8 @@ internal sealed class PayServer : IAsyncDisposable
         {
             app.Use(RequestTraces.TracePublicRequestAsync);
             app.UseCors(ConfigureCors);
-            app.Run(context => server.ServeAsync(context, sales));
+            var chat = new PayModelEndpoint(models, time, app.Lifetime.ApplicationStopping);
+            app.Run(context => server.ServeAsync(context, sales, chat));
             await app.StartAsync(cancellationToken);
             return server;
         }
@@ -118,7 +122,7 @@ internal sealed class PayServer : IAsyncDisposable
         kestrel.Limits.KeepAliveTimeout = TimeSpan.FromSeconds(60);
     }
 
-    private async Task ServeAsync(HttpContext context, ToolSales sales)
+    private async Task ServeAsync(HttpContext context, ToolSales sales, PayModelEndpoint chat)
     {
         using var lease = _limiter.AttemptAcquire(context.Connection.RemoteIpAddress);
         if (!lease.IsAcquired)
@@ -132,9 +136,19 @@ internal sealed class PayServer : IAsyncDisposable
             return;
         }
 
+        if (context.Request.Path.StartsWithSegments("/v1"))
+        {
+            if (await chat.ServeAsync(context) is { } challenge)
+            {
+                await WriteResponseAsync(context, challenge, CancellationToken.None);
+            }
+
+            return;
+        }
+
         if (!PayPath.TryParseToolName(context.Request.Path.Value, out var tool))
         {
-            await WriteProblemAsync(context, HttpStatusCode.NotFound, "Not found. Tools are available at /pay/{toolId}.");
+            await WriteProblemAsync(context, HttpStatusCode.NotFound, "Not found. Tools are available at /pay/{toolId}, and models at /v1/chat/completions.");
             return;
         }
 
@@ -257,5 +271,5 @@ internal sealed class PayServer : IAsyncDisposable
         return context.Response.WriteAsync(problem.ToJsonString(JsonText.Plain));
     }
 
-    private static IReadOnlyList<string> Values(Microsoft.Extensions.Primitives.StringValues values) => [.. values.OfType<string>()];
+    internal static IReadOnlyList<string> Values(Microsoft.Extensions.Primitives.StringValues values) => [.. values.OfType<string>()];
 }

@@ -188,7 +188,7 @@ internal sealed class PayShop : IAsyncDisposable
                 TimeProvider.System
             )
         );
-        _server = await PayServer.StartAsync(socket, options.Pay!, _sales, NullLoggerFactory.Instance, default);
+        _server = await PayServer.StartAsync(socket, options.Pay!, _sales, models: null!, TimeProvider.System, NullLoggerFactory.Instance, default);
     }
 
     private const string TypedSchema = """
