@@ -6,6 +6,7 @@ using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Dashboard;
 using Hyperspace.Benchmarks.Distance;
+using Hyperspace.Benchmarks.Inference;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Benchmarks.Libp2p;
@@ -131,6 +132,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     ProfileCommand.Create(json),
     libp2p,
     payments,
+    InferenceCommand.Create(json),
     LearnCommand.Create(json),
     LessonsCommand.Create(json),
     churn,

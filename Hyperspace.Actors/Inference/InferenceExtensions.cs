@@ -2,8 +2,11 @@ using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Inference.Buying;
+using Hyperspace.Actors.Inference.Checks;
+using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p.Rpc;
@@ -19,8 +22,9 @@ internal static class InferenceExtensions
         services
             .AddSingleton<ModelHost>()
             .AddSingleton<IModelHost>(s => s.GetRequiredService<ModelHost>())
+            .AddSingleton(s => new ModelSales(s.GetRequiredService<ToolSales>(), s.GetRequiredService<IModelHost>(), s.GetRequiredService<TimeProvider>(), s.GetService<IHttpTrafficLog>()))
             .AddSingleton<InferenceService>()
-            .AddSingleton<IInference>(s => s.GetRequiredService<InferenceService>());
+            .AddCheckedInference<InferenceService>();
 
     /// <summary>Registers the actor <see cref="ActorKeys.Models"/>, and serves the RPC method <c>model.request</c>. Register the tools first.</summary>
     public static AkkaConfigurationBuilder WithInference(this AkkaConfigurationBuilder builder) =>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.Health;
@@ -88,13 +89,16 @@ internal static class ApiServer
             !(A2aEndpoint.IsCardRequest(context.Request) && !IsFromOtherOrigin(context.Request))
             && DashboardEndpoint.GetSocketSessionExpiry(context) is null
             && !token.Matches(GetToken(context.Request))
+            && !await HasInferenceKeyAsync(context, health, startupTimeout)
         )
         {
             context.Response.Headers.WWWAuthenticate = "Bearer";
             await WriteErrorAsync(
                 context,
                 HttpStatusCode.Unauthorized,
-                "Missing or invalid token. Send 'Authorization: Bearer TOKEN' with the token from the api-token file in the data directory."
+                context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
+                    ? "Missing, invalid or revoked API key. Create one with 'hyperspace models key create NAME'."
+                    : "Missing or invalid token. Send 'Authorization: Bearer TOKEN' with the token from the api-token file in the data directory."
             );
             return;
         }
@@ -107,6 +111,20 @@ internal static class ApiServer
         }
 
         await next(context);
+    }
+
+    // An inference key allows only the model API. The keys are known once the peer has started.
+    private static async Task<bool> HasInferenceKeyAsync(HttpContext context, PeerHealth health, TimeSpan startupTimeout)
+    {
+        if (!context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath) || GetToken(context.Request) is not { } secret || !secret.StartsWith(InferenceKeys.Prefix, StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var hasStarted = health.HasStarted || await health.WaitForStartAsync(startupTimeout, context.RequestAborted);
+        var keyId = hasStarted ? await context.RequestServices.GetRequiredService<InferenceKeys>().AuthenticateAsync(secret) : null;
+        context.Items[ModelApiEndpoint.KeyIdItem] = keyId;
+        return keyId is not null;
     }
 
     private static async Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping)

@@ -3,9 +3,11 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api;
 using Hyperspace.Tests.Circles;
 
@@ -76,6 +78,24 @@ internal sealed class ModelMarket : IAsyncDisposable
                     accounts.Where(a => a!["account"]!.ToString().StartsWith(prefix, StringComparison.Ordinal)).Sum(a => a!["balance"]!.GetValue<decimal>())
                         * 1_000_000
                 );
+    }
+
+    /// <summary>Waits until the seller has earned and the buyer has spent the same amount, and that amount satisfies a condition. Returns it.</summary>
+    public static async Task<ulong> WaitForBooksAsync(ApiClient seller, ApiClient buyer, Func<ulong, bool> isExpected) =>
+        (
+            await Eventually.PollAsync(
+                async () => ((await GetBooksAsync(seller)).Earned, (await GetBooksAsync(buyer)).Spent),
+                books => books.Earned == books.Spent && isExpected(books.Spent)
+            )
+        ).Spent;
+
+    /// <summary>Creates an inference key on the buyer, and returns an HTTP client for the buyer's model API that sends it.</summary>
+    public async Task<(HttpClient Http, string Key)> CreateClientAsync(ulong limitMicro = 1_000_000)
+    {
+        var (_, secret) = await Buyer.Get<InferenceKeys>().CreateAsync(Guid.NewGuid().ToString("N"), Amount.MicroUsdc(limitMicro));
+        var http = new HttpClient { BaseAddress = new Uri(Buyer.Process.Api, "/v1/") };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", secret);
+        return (http, secret);
     }
 
     /// <summary>Starts another peer, which is disposed with the market. It is a stranger to all others, and is not connected.</summary>

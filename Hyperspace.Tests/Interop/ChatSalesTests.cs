@@ -4,6 +4,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using static Hyperspace.Tests.Interop.ChatShop;
 using static Hyperspace.Tests.Interop.ScriptedModelHost;
@@ -11,7 +12,7 @@ using static Hyperspace.Tests.Interop.ScriptedModelHost;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the sale of models over HTTP 402 with buyers that cheat and backends that fail.</summary>
-public sealed partial class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFixture<ChatShop>, IClassFixture<PayClients>
+public sealed class ChatSalesTests(ChatShop shop) : IClassFixture<ChatShop>
 {
     private static readonly (string, string) ReadsEvents = ("Accept", "text/event-stream");
 

@@ -107,20 +107,28 @@ internal sealed class CodingAgent : IDisposable
                 throw new InvalidOperationException($"The model server did not start: {await model.StandardError.ReadToEndAsync()}");
             }
 
-            var (command, variables) = GetCommand(url);
-            using var agent = Start([.. command, .. arguments], variables);
-            await using var kill = deadline.Token.Register(() => agent.Kill(entireProcessTree: true));
-            var (output, errors) = (agent.StandardOutput.ReadToEndAsync(deadline.Token), agent.StandardError.ReadToEndAsync(deadline.Token));
-            await agent.StandardInput.WriteAsync(input);
-            agent.StandardInput.Close();
-            await agent.WaitForExitAsync();
+            var result = await RunAtAsync(url, arguments, input);
             var requests = (await File.ReadAllLinesAsync(requestsFile)).Select(line => JsonNode.Parse(line)!).Where(request => (bool)request["isScripted"]!);
-            return new CodingAgentResult(agent.ExitCode, await output + await errors, [.. requests.Select(request => request["body"]!)]);
+            return result with { Requests = [.. requests.Select(request => request["body"]!)] };
         }
         finally
         {
             model.Kill();
         }
+    }
+
+    /// <summary>Runs the agent against the model server at a URL without <c>/v1</c>. The result lists no requests.</summary>
+    public async Task<CodingAgentResult> RunAtAsync(string url, IReadOnlyList<string> arguments, string input = "")
+    {
+        using var deadline = new CancellationTokenSource(Timeout);
+        var (command, variables) = GetCommand(url);
+        using var agent = Start([.. command, .. arguments], variables);
+        await using var kill = deadline.Token.Register(() => agent.Kill(entireProcessTree: true));
+        var (output, errors) = (agent.StandardOutput.ReadToEndAsync(deadline.Token), agent.StandardError.ReadToEndAsync(deadline.Token));
+        await agent.StandardInput.WriteAsync(input);
+        agent.StandardInput.Close();
+        await agent.WaitForExitAsync();
+        return new CodingAgentResult(agent.ExitCode, await output + await errors, []);
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);

@@ -46,6 +46,7 @@ internal static class ChatBodies
         if (kind == BackendKind.LlamaCpp)
         {
             body["timings_per_token"] = true;
+            RemoveOpenPatterns(body["tools"]);
         }
 
         return (body, null);
@@ -71,6 +72,20 @@ internal static class ChatBodies
         if (body["tool_choice"].Text() == "none" || body["tools"] is not JsonArray { Count: > 0 })
         {
             Array.ForEach(["tools", "tool_choice", "parallel_tool_calls"], field => body.Remove(field));
+        }
+    }
+
+    // llama.cpp fails the whole request if a tool's schema has a pattern that is not anchored at both ends.
+    private static void RemoveOpenPatterns(JsonNode? schema)
+    {
+        if (schema is JsonObject keywords && keywords["pattern"].Text() is not (null or ['^', .., '$']))
+        {
+            keywords.Remove("pattern");
+        }
+
+        foreach (var child in (schema as JsonObject)?.Select(keyword => keyword.Value) ?? schema as JsonArray ?? [])
+        {
+            RemoveOpenPatterns(child);
         }
     }
 

@@ -21,6 +21,7 @@ internal static class ModelsCommand
             Sell(),
             List(),
             Remove(),
+            ModelCheckCommand.Create(),
             new Command("key", "Manage inference keys, which allow only model requests.") { CreateKey(), ListKeys(), RevokeKey() },
         };
 

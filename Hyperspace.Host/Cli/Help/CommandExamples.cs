@@ -56,6 +56,7 @@ internal static class CommandExamples
         "models sell --backend http://10.0.0.7:8000 --backend-key-env VLLM_API_KEY --audience team",
         "models list",
         "models remove qwen3:8b",
+        "models check qwen3:8b",
         "models key create editor --limit 2",
         "models key list",
         "models key revoke editor",

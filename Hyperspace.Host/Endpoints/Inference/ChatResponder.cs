@@ -132,6 +132,13 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
                 }
 
                 break;
+            case ChatEvent.Payment { Header: var (name, value) } when !_isCommitted:
+                context.Response.Headers[name] = value;
+                break;
+            case ChatEvent.Payment payment:
+                Commit();
+                stream!.WriteRaw(Encoding.UTF8.GetBytes(payment.Frame));
+                break;
             case ChatEvent.Output output when stream is null:
                 encoder.Answer.Add(output);
                 break;

@@ -1,11 +1,9 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Host.Endpoints.Inference;
@@ -66,29 +64,6 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
         };
     }
 
-    private static async Task<JsonDocument> ReadBodyAsync(HttpContext context, CancellationToken cancellationToken)
-    {
-        context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = ChatRequest.MaxBytes + RequestBody.MaxDiscardedBytes;
-        var (body, status) = await RequestBody.ReadAsync(context.Request, ChatRequest.MaxBytes, cancellationToken);
-        if (body is null)
-        {
-            throw new ModelRequestException(
-                (int)status == StatusCodes.Status413PayloadTooLarge
-                    ? new ModelError((int)status, "too_large", $"The request body exceeds {ChatRequest.MaxBytes} bytes. Send fewer or smaller images.")
-                    : new ModelError((int)status, "invalid_params", "The request body was not received completely. Retry the request.")
-            );
-        }
-
-        try
-        {
-            return StrictJson.Parse(body.GetBuffer().AsMemory(0, (int)body.Length), new JsonDocumentOptions { AllowDuplicateProperties = false });
-        }
-        catch (JsonException e)
-        {
-            throw ModelRequestException.Invalid($"The request body is not valid JSON: {e.Message}");
-        }
-    }
-
     private async Task RouteAsync(HttpContext context, CancellationToken cancellationToken)
     {
         var (method, path) = (context.Request.Method, context.Request.Path.Value!.TrimEnd('/'));
@@ -104,13 +79,8 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
             throw new ModelRequestException(new ModelError(404, "not_found", message));
         }
 
-        using var document = await ReadBodyAsync(context, cancellationToken);
+        using var document = ModelRequestBody.Parse(await ModelRequestBody.ReadAsync(context, ChatRequest.MaxBytes, cancellationToken));
         var (body, options) = (document.RootElement, GetOptions(context));
-        if (body.ValueKind != JsonValueKind.Object)
-        {
-            throw ModelRequestException.Invalid("Invalid request body: expected a JSON object.");
-        }
-
         await (
             path switch
             {

@@ -27,7 +27,7 @@ internal static class ModelListFormat
         };
     }
 
-    private static JsonObject CreateEntry(string model, string owner, int contextTokens) =>
+    public static JsonObject CreateEntry(string model, string owner, int contextTokens) =>
         new()
         {
             ["id"] = model,

@@ -150,6 +150,8 @@ internal sealed class HostilePeer : IAsyncDisposable
 
     public Task<ReadOnlyMemory<byte>> CallAsync(PeerId peer, string method, byte[] payload) => _rpc.CallUnaryAsync(peer, method, payload, Timeout);
 
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> StreamAsync(PeerId peer, string method, byte[] payload) => _rpc.CallAsync(peer, method, payload, Timeout);
+
     /// <summary>Opens a channel to a payee on the payee's terms, using a random salt.</summary>
     public async Task<(ChannelTerms Terms, OpenChannelReply Reply)> OpenAsync(
         PeerId payee,
