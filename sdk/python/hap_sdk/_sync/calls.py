@@ -10,7 +10,7 @@ from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Type,
 from weakref import WeakValueDictionary
 
 from .. import _rpc as rpc
-from ..api import IDEMPOTENCY_KEYS, REPEATABLE, Amount, BudgetTerms
+from ..api import IDEMPOTENCY_KEYS, REPEATABLE, Amount, BudgetTermsInput
 from ..errors import HAPError
 from .._http import Address, NoResponse
 from .._peer import PeerProcess
@@ -20,7 +20,7 @@ from .io import sleep
 from .live import Live, LiveSession
 
 T = TypeVar("T")
-Budget = Union[Amount, BudgetTerms, Record]
+Budget = Union[Amount, BudgetTermsInput, Record]
 
 _START_TIMEOUT = 60.0
 _log = logging.getLogger("hap_sdk")
