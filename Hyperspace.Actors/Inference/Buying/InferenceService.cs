@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Inference.Selling;
@@ -67,12 +68,12 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, IKe
     private static async Task<(List<ModelSeller> Sellers, ModelError? Error)> FindSellersAsync(
         ToolComponents tools,
         ModelJob job,
-        string? pinned,
+        InferenceOptions options,
         CancellationToken cancellationToken
     )
     {
         var (directory, settings) = (new ModelDirectory(tools), tools.Services.Peer.Options.Models);
-        var found = SellerFilter.Select([.. directory.GetKnown()], job, pinned, settings);
+        var found = Select();
         if (found.Error is null)
         {
             // A stranger is never preferred to a trusted seller, so the index is not searched while there is one.
@@ -85,7 +86,13 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, IKe
         }
 
         await directory.SearchAsync(job.Model, cancellationToken).ConfigureAwait(false);
-        return SellerFilter.Select([.. directory.GetKnown()], job, pinned, settings);
+        return Select();
+
+        (List<ModelSeller> Sellers, ModelError? Error) Select() =>
+            SellerFilter.Select([.. directory.GetKnown().Where(IsInAudience)], job, options.Seller, settings);
+
+        bool IsInAudience(ModelSeller seller) =>
+            seller.Relation == SellerRelation.Own || tools.Services.Peer.Directory.IsInAudience(seller.Id, options.Audience);
     }
 
     private async IAsyncEnumerable<ChatEvent> RunAsync(ModelJob job, InferenceOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -94,7 +101,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, IKe
         var failures = new List<(ModelSeller Seller, ModelError Error)>();
         while (failures.Count < ModelRequestLimits.MaxAttempts)
         {
-            var (sellers, notFound) = await FindSellersAsync(tools, job, options.Seller, cancellationToken).ConfigureAwait(false);
+            var (sellers, notFound) = await FindSellersAsync(tools, job, options, cancellationToken).ConfigureAwait(false);
             if (ChooseSeller(sellers, job, failures) is not { } seller)
             {
                 yield return new ChatEvent.Failed(notFound is null || failures.Count > 0 ? failures[^1].Error : notFound);
