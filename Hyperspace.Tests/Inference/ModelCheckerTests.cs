@@ -73,7 +73,9 @@ public sealed class ModelCheckerTests
         public ConcurrentQueue<string> Bodies { get; } = new();
 
         public Task<IReadOnlyList<ModelListing>> ListAsync(CancellationToken cancellationToken) =>
-            Task.FromResult<IReadOnlyList<ModelListing>>([.. ids.Select(id => new ModelListing("m", id, Enum.Parse<SellerRelation>(id.Split('-')[0]), default, ModelFeatures.Chat, 0))]);
+            Task.FromResult<IReadOnlyList<ModelListing>>([
+                .. ids.Select(id => new ModelListing("m", id, Enum.Parse<SellerRelation>(id.Split('-')[0]), default, ModelFeatures.Chat, 0)),
+            ]);
 
         public IAsyncEnumerable<ChatEvent> ChatAsync(ChatRequest request, InferenceOptions options, CancellationToken cancellationToken)
         {
@@ -83,7 +85,12 @@ public sealed class ModelCheckerTests
             ChatEvent[] events =
                 token == "down"
                     ? [new ChatEvent.Failed(ModelError.Unavailable("Down."))]
-                    : [new ChatEvent.Started("m", options.Seller), new ChatEvent.Text(token, logprobs), new ChatEvent.Finished("length", default) { CostMicro = 1 }];
+                    :
+                    [
+                        new ChatEvent.Started("m", options.Seller),
+                        new ChatEvent.Text(token, logprobs),
+                        new ChatEvent.Finished("length", default) { CostMicro = 1 },
+                    ];
             return events.ToAsyncEnumerable();
         }
 

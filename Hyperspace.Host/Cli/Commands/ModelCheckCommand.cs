@@ -20,7 +20,12 @@ internal static class ModelCheckCommand
             (parsed, client, ct) =>
                 client.CallAsync(
                     "models.check",
-                    new JsonObject { ["name"] = parsed.GetValue(name), ["seller"] = parsed.GetValue(seller), ["reference"] = parsed.GetValue(reference) },
+                    new JsonObject
+                    {
+                        ["name"] = parsed.GetValue(name),
+                        ["seller"] = parsed.GetValue(seller),
+                        ["reference"] = parsed.GetValue(reference),
+                    },
                     ct
                 ),
             result => Print.Table(result, ["seller", "reference", "verdict", "gap", "cost", "reason"]),
