@@ -8,11 +8,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Benchmarks.Inference;
 
-/// <summary>An OpenAI-compatible server that generates at a set pace. A request's message is <c>TOKENS INTERVAL_MS</c>. No small model has a real model's pace.</summary>
+/// <summary>An OpenAI-compatible server with a set pace, which a tiny model lacks. A request's message is <c>TOKENS INTERVAL_MS</c>.</summary>
 internal static class PacedBackend
 {
-    public const int InputTokens = 20;
+    public const string Model = "m";
 
+    private const int InputTokens = 20;
     private const string Head = """data: {"id":"c","object":"chat.completion.chunk","created":1,"model":"m","choices":[{"index":0,"delta":""";
 
     public static async Task<WebApplication> StartAsync()
