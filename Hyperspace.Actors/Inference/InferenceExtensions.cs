@@ -22,7 +22,12 @@ internal static class InferenceExtensions
         services
             .AddSingleton<ModelHost>()
             .AddSingleton<IModelHost>(s => s.GetRequiredService<ModelHost>())
-            .AddSingleton(s => new ModelSales(s.GetRequiredService<ToolSales>(), s.GetRequiredService<IModelHost>(), s.GetRequiredService<TimeProvider>(), s.GetService<IHttpTrafficLog>()))
+            .AddSingleton(s => new ModelSales(
+                s.GetRequiredService<ToolSales>(),
+                s.GetRequiredService<IModelHost>(),
+                s.GetRequiredService<TimeProvider>(),
+                s.GetService<IHttpTrafficLog>()
+            ))
             .AddSingleton<InferenceService>()
             .AddCheckedInference<InferenceService>();
 

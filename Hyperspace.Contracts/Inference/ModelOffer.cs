@@ -44,7 +44,9 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
     /// <summary>Returns whether a string is a valid model name: printable, without leading or trailing spaces, and not <see cref="Auto"/>.</summary>
     public static bool IsValidName(string name) => name.Length is > 0 and <= MaxNameLength && name != Auto && name == name.Trim() && !name.Any(char.IsControl);
 
-    /// <summary>Returns the positive output limit to send to the backend. The default leaves room for the prompt, because vLLM rejects a higher limit.</summary>
+    /// <summary>
+    /// Returns the positive output limit to send to the backend. The default leaves room for the prompt, because vLLM rejects a higher limit.
+    /// </summary>
     public int GetMaxTokens(ChatRequest request) =>
         ContextTokens <= 0 ? request.MaxTokens ?? DefaultMaxTokens
         : request.MaxTokens is { } limit ? Math.Min(limit, ContextTokens)

@@ -116,7 +116,11 @@ internal static class ApiServer
     // An inference key allows only the model API. The keys are known once the peer has started.
     private static async Task<bool> HasInferenceKeyAsync(HttpContext context, PeerHealth health, TimeSpan startupTimeout)
     {
-        if (!context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath) || GetToken(context.Request) is not { } secret || !secret.StartsWith(InferenceKeys.Prefix, StringComparison.Ordinal))
+        if (
+            !context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
+            || GetToken(context.Request) is not { } secret
+            || !secret.StartsWith(InferenceKeys.Prefix, StringComparison.Ordinal)
+        )
         {
             return false;
         }

@@ -28,7 +28,16 @@ public sealed class ModelCrashTests : IAsyncLifetime
         await using var backend = await ScriptedModelServer.StartAsync("m");
         await Task.WhenAll(StartAsync(0), StartAsync(1));
         await TestCircles.CreateAsync([_peers[0].Api, _peers[1].Api]);
-        await _peers[0].Api.CallAsync("models.sell", new JsonObject { ["backend"] = backend.Url.ToString(), ["priceIn"] = 0, ["priceOut"] = 1 });
+        await _peers[0]
+            .Api.CallAsync(
+                "models.sell",
+                new JsonObject
+                {
+                    ["backend"] = backend.Url.ToString(),
+                    ["priceIn"] = 0,
+                    ["priceOut"] = 1,
+                }
+            );
         var before = 0UL;
         foreach (var victim in (int[])[0, 1])
         {
@@ -40,7 +49,10 @@ public sealed class ModelCrashTests : IAsyncLifetime
             }
 
             // The seller charges in the background, so the kill waits for the batches that are due.
-            await Eventually.PollAsync(() => ModelMarket.GetBooksAsync(_peers[0].Api), books => books.Earned >= before + Tokens - ModelRequestLimits.BatchTokens);
+            await Eventually.PollAsync(
+                () => ModelMarket.GetBooksAsync(_peers[0].Api),
+                books => books.Earned >= before + Tokens - ModelRequestLimits.BatchTokens
+            );
             _peers[victim].Kill();
             await Assert.ThrowsAnyAsync<IOException>(reader.ReadToEndAsync);
             await Eventually.TrueAsync(() => backend.Hanging == 0);
@@ -67,7 +79,14 @@ public sealed class ModelCrashTests : IAsyncLifetime
         var request = new HttpRequestMessage(HttpMethod.Post, new Uri(_peers[1].ApiUrl, "v1/chat/completions"))
         {
             Headers = { Authorization = new("Bearer", _peers[1].Token.Trim()) },
-            Content = JsonContent.Create(new { model = "m", stream = true, messages = new[] { new { role = "user", content = script } } }),
+            Content = JsonContent.Create(
+                new
+                {
+                    model = "m",
+                    stream = true,
+                    messages = new[] { new { role = "user", content = script } },
+                }
+            ),
         };
         return new HttpClient().SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }

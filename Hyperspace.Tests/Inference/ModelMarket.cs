@@ -70,7 +70,7 @@ internal sealed class ModelMarket : IAsyncDisposable
         var audit = (await peer.CallAsync("ledger.audit"))!;
         Assert.True(audit["ok"]!.GetValue<bool>(), audit.ToJsonString());
         var accounts = (await peer.CallAsync("ledger.balances"))!["balances"]!.AsArray();
-        return (Sum("income"), Sum("expense"));
+        return (Sum("income"), Sum("expense") + Sum("session:"));
 
         ulong Sum(string prefix) =>
             (ulong)

@@ -3,9 +3,9 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Tools.Discovery;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Wire;
@@ -117,7 +117,10 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         var total = await WaitForBooksAsync(cost => cost - spent is > 2900 and <= 3000);
         var state = await Eventually.PollAsync(() => _market.Buyer.CallAsync("state.get", new { sessionId = session }), s => s["trace"]!.AsArray().Count == 1);
         Assert.Equal(total - spent, (ulong)(state["budget"]!["spent"]!.GetValue<decimal>() * 1_000_000));
-        Assert.Equal("budget_exceeded", Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync("1 stop", options: new() { SessionId = session }))).Error.Code);
+        Assert.Equal(
+            "budget_exceeded",
+            Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync("1 stop", options: new() { SessionId = session }))).Error.Code
+        );
     }
 
     [Fact]
@@ -157,7 +160,10 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     public async Task Strangers_receive_prompts_only_if_allowed_and_never_see_a_circle_model()
     {
         await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, ["other"], default(ModelPrice), null));
-        var (cautious, open) = (await _market.AddPeerAsync("cautious"), await _market.AddPeerAsync("open", o => o with { Models = new ModelOptions { AllowsStrangers = true } }));
+        var (cautious, open) = (
+            await _market.AddPeerAsync("cautious"),
+            await _market.AddPeerAsync("open", o => o with { Models = new ModelOptions { AllowsStrangers = true } })
+        );
         await cautious.ConnectAsync(_market.Seller);
         await Eventually.PollAsync(() => ChatAsync("1 stop", buyer: cautious), events => events is [ChatEvent.Failed { Error.Status: 403 }]);
         Assert.Empty(_backend.Requests);
@@ -174,11 +180,20 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     {
         await using var buyer = await HostilePeer.StartAsync();
         await buyer.DialAsync(_market.Seller.Process.Listen[0]);
-        var (seller, terms) = (PeerId.Parse(_market.Seller.Id), CapabilityRecords.GetPaymentTerms(_market.Seller.Get<PeerIdentity>(), _market.Seller.Get<PeerOptions>()));
+        var (seller, terms) = (
+            PeerId.Parse(_market.Seller.Id),
+            CapabilityRecords.GetPaymentTerms(_market.Seller.Get<PeerIdentity>(), _market.Seller.Get<PeerOptions>())
+        );
         var voucher = buyer.Sign((await buyer.OpenAsync(seller, terms, depositMicro: 10_000)).Terms, 1000);
         var chat = new ChatJob(ModelMarket.Chat("m", "10 hang"));
         byte[] CreateRequest(string id) =>
-            new ModelRequest(chat.ToWire(new ModelOffer("m", default, default, 0))) { RequestId = id, Agreed = ModelMarket.Price.ToWire(), Voucher = voucher, LimitMicro = 1000 }.ToByteArray();
+            new ModelRequest(chat.ToWire(new ModelOffer("m", default, default, 0)))
+            {
+                RequestId = id,
+                Agreed = ModelMarket.Price.ToWire(),
+                Voucher = voucher,
+                LimitMicro = 1000,
+            }.ToByteArray();
 
         await using var first = buyer.StreamAsync(seller, RpcMethods.ModelRequest, CreateRequest("first")).GetAsyncEnumerator();
         for (var n = 0; n < 10; n++)
@@ -188,7 +203,11 @@ public sealed class ModelPaymentTests : IAsyncLifetime
 
         var second = ModelFrame.Parser.ParseFrom((await buyer.CallAsync(seller, RpcMethods.ModelRequest, CreateRequest("second"))).Span);
         Assert.Equal("payment_insufficient", second.Ended.Failure.Code);
-        var status = await buyer.CallAsync(seller, RpcMethods.ChannelStatus, new ChannelQuery { ChannelId = voucher.ChannelId, RequestId = "first" }.ToByteArray());
+        var status = await buyer.CallAsync(
+            seller,
+            RpcMethods.ChannelStatus,
+            new ChannelQuery { ChannelId = voucher.ChannelId, RequestId = "first" }.ToByteArray()
+        );
         Assert.Equal((ulong)chat.EstimatedInputTokens + (10 * PerToken), ChannelStanding.Parser.ParseFrom(status.Span).RequestMicro);
     }
 
@@ -198,13 +217,35 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         using var http = (await _market.CreateClientAsync()).Http;
         var messages = new[] { new { role = "user", content = "1 stop" } };
         var system = new[] { new { type = "text", text = "x-anthropic-billing-header: cch=123;" }, new { type = "text", text = "Be brief." } };
-        using var anthropic = await http.PostAsJsonAsync("messages", new { model = "m", max_tokens = 9, system, messages });
+        using var anthropic = await http.PostAsJsonAsync(
+            "messages",
+            new
+            {
+                model = "m",
+                max_tokens = 9,
+                system,
+                messages,
+            }
+        );
         var usage = JsonNode.Parse(await anthropic.Content.ReadAsStringAsync())!["usage"]!;
         Assert.Equal((12, 8), ((int)usage["input_tokens"]!, (int)usage["cache_read_input_tokens"]!));
         Assert.DoesNotContain("billing", _backend.Requests.Last().ToJsonString(), StringComparison.Ordinal);
 
-        using var chat = await http.PostAsJsonAsync("chat/completions", new { model = "auto", n_predict = -1, user = "ada", temperature = 0, messages });
-        Assert.Equal(["max_tokens", "messages", "model", "stream", "stream_options", "temperature"], _backend.Requests.Last().AsObject().Select(f => f.Key).Order());
+        using var chat = await http.PostAsJsonAsync(
+            "chat/completions",
+            new
+            {
+                model = "auto",
+                n_predict = -1,
+                user = "ada",
+                temperature = 0,
+                messages,
+            }
+        );
+        Assert.Equal(
+            ["max_tokens", "messages", "model", "stream", "stream_options", "temperature"],
+            _backend.Requests.Last().AsObject().Select(f => f.Key).Order()
+        );
 
         var image = new[] { new { type = "image_url", image_url = new { url = "http://127.0.0.1:9/a.png" } } };
         using var fetch = await http.PostAsJsonAsync("chat/completions", new { model = "m", messages = new[] { new { role = "user", content = image } } });
@@ -213,7 +254,14 @@ public sealed class ModelPaymentTests : IAsyncLifetime
 
     private static Task<HttpResponseMessage> PostAsync(HttpClient http, string script, bool stream = true)
     {
-        var body = JsonContent.Create(new { model = "m", stream, messages = new[] { new { role = "user", content = script } } });
+        var body = JsonContent.Create(
+            new
+            {
+                model = "m",
+                stream,
+                messages = new[] { new { role = "user", content = script } },
+            }
+        );
         return http.SendAsync(new HttpRequestMessage(HttpMethod.Post, "chat/completions") { Content = body }, HttpCompletionOption.ResponseHeadersRead);
     }
 

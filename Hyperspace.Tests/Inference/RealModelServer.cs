@@ -17,7 +17,8 @@ internal sealed class RealModelServer : IDisposable
     /// <summary>Starts a server, or skips the test if it is not installed. llama-server serves only one model.</summary>
     public static async Task<RealModelServer> StartAsync(BackendKind kind, params TinyModel[] models)
     {
-        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache");
+        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME")
+            ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache");
         var program = Path.Combine(cache, "hyperspace", kind == BackendKind.Ollama ? "ollama-0.24.0/bin/ollama" : "llama.cpp-9222/bin/llama-server");
         Skip.IfNot(File.Exists(program), $"{Path.GetFileName(program)} is not installed. .ci/run installs it.");
         var server = new RealModelServer();
@@ -28,7 +29,10 @@ internal sealed class RealModelServer : IDisposable
         foreach (var model in kind == BackendKind.Ollama ? models : [])
         {
             var settings = string.Create(CultureInfo.InvariantCulture, $"PARAMETER num_thread 1\nPARAMETER num_ctx {model.ContextTokens}\n");
-            await File.WriteAllTextAsync(Path.Combine(server._directory.FullName, "Modelfile"), $"FROM ./{model.Name}.gguf\nTEMPLATE \"\"\"{TinyModel.GoTemplate}\"\"\"\n{settings}");
+            await File.WriteAllTextAsync(
+                Path.Combine(server._directory.FullName, "Modelfile"),
+                $"FROM ./{model.Name}.gguf\nTEMPLATE \"\"\"{TinyModel.GoTemplate}\"\"\"\n{settings}"
+            );
             using var create = server.Run(program, $"create {model.Name}");
             await create.WaitForExitAsync();
             Assert.Equal(0, create.ExitCode);
@@ -50,7 +54,12 @@ internal sealed class RealModelServer : IDisposable
 
     private Process Run(string program, string arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { WorkingDirectory = _directory.FullName, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(program, arguments)
+        {
+            WorkingDirectory = _directory.FullName,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         (start.Environment["HOME"], start.Environment["OLLAMA_HOST"], start.Environment["OLLAMA_NO_CLOUD"]) = (_directory.FullName, Url.Authority, "1");
         start.Environment.Remove("OLLAMA_MODELS");
         var process = Process.Start(start)!;

@@ -14,9 +14,17 @@ public sealed class RealModelServerTests : IAsyncLifetime
 {
     private const string Clients = "model-clients";
     private static readonly TinyModel Talker = new("talker", "<think>Let me see.</think> Hello there, wörld.");
-    private static readonly TinyModel Caller = new("caller", TinyModel.Call("weather", """{"city": "Paris"}""") + TinyModel.Call("weather", """{"city": "Rome"}"""));
+    private static readonly TinyModel Caller = new(
+        "caller",
+        TinyModel.Call("weather", """{"city": "Paris"}""") + TinyModel.Call("weather", """{"city": "Rome"}""")
+    );
     private static readonly TinyModel Endless = new("endless", " one two three") { IsEndless = true };
-    private static readonly TinyModel Embedder = new("embedder", "x") { IsEmbedder = true, Seed = 1, ContextTokens = 256 };
+    private static readonly TinyModel Embedder = new("embedder", "x")
+    {
+        IsEmbedder = true,
+        Seed = 1,
+        ContextTokens = 256,
+    };
     private readonly List<RealModelServer> _servers = [];
     private ModelMarket _market = null!;
 
@@ -50,20 +58,41 @@ public sealed class RealModelServerTests : IAsyncLifetime
         var text = (await Connect("talker").CompleteChatAsync("Hi")).Value;
         Assert.Equal(((string)report["text"]!, ChatFinishReason.Stop), (text.Content[0].Text.Trim(), text.FinishReason));
         Assert.Equal((int)report["tokens"]!, text.Usage.TotalTokenCount);
-        var tool = ChatTool.CreateFunctionTool("weather", "", BinaryData.FromString("""{"type":"object","properties":{"city":{"type":"string","pattern":"^[A-Z]"}}}"""));
-        var calls = await Connect("caller").CompleteChatStreamingAsync(["Hi"], new() { Tools = { tool } }).SelectMany(update => update.ToolCallUpdates).ToListAsync();
-        Assert.Equal(["Paris", "Rome"], calls.GroupBy(call => call.Index).Select(call => (string?)JsonNode.Parse(string.Concat(call.Select(c => c.FunctionArgumentsUpdate.IsEmpty ? "" : c.FunctionArgumentsUpdate.ToString())))!["city"]));
+        var tool = ChatTool.CreateFunctionTool(
+            "weather",
+            "",
+            BinaryData.FromString("""{"type":"object","properties":{"city":{"type":"string","pattern":"^[A-Z]"}}}""")
+        );
+        var calls = await Connect("caller")
+            .CompleteChatStreamingAsync(["Hi"], new() { Tools = { tool } })
+            .SelectMany(update => update.ToolCallUpdates)
+            .ToListAsync();
+        Assert.Equal(
+            ["Paris", "Rome"],
+            calls
+                .GroupBy(call => call.Index)
+                .Select(call =>
+                    (string?)
+                        JsonNode.Parse(string.Concat(call.Select(c => c.FunctionArgumentsUpdate.IsEmpty ? "" : c.FunctionArgumentsUpdate.ToString())))!["city"]
+                )
+        );
         var cut = (await Connect("endless").CompleteChatAsync(["Hi"], new() { MaxOutputTokenCount = 7 })).Value;
         Assert.Equal((ChatFinishReason.Length, 7), (cut.FinishReason, cut.Usage.OutputTokenCount));
         await Assert.ThrowsAnyAsync<IOException>(() => Connect("broken").CompleteChatStreamingAsync("Hi").ToListAsync().AsTask());
 
         // Neither a prompt nor an input is truncated silently.
         var tooLong = new string('x', 5000);
-        using var prompt = await http.PostAsJsonAsync("chat/completions", new { model = "talker", messages = new[] { new { role = "user", content = tooLong } } });
+        using var prompt = await http.PostAsJsonAsync(
+            "chat/completions",
+            new { model = "talker", messages = new[] { new { role = "user", content = tooLong } } }
+        );
         using var input = await http.PostAsJsonAsync("embeddings", new { model = "embedder", input = tooLong });
         foreach (var rejected in (HttpResponseMessage[])[prompt, input])
         {
-            Assert.Equal((400, ModelError.ContextLengthExceeded), ((int)rejected.StatusCode, (string?)JsonNode.Parse(await rejected.Content.ReadAsStringAsync())!["error"]!["code"]));
+            Assert.Equal(
+                (400, ModelError.ContextLengthExceeded),
+                ((int)rejected.StatusCode, (string?)JsonNode.Parse(await rejected.Content.ReadAsStringAsync())!["error"]!["code"])
+            );
         }
 
         await ModelMarket.WaitForBooksAsync(_market.Seller.Api, _market.Buyer.Api, cost => cost > 0);
@@ -98,18 +127,24 @@ public sealed class RealModelServerTests : IAsyncLifetime
         using var agent = await CodingAgent.CreateAsync(kind);
         var isClaude = kind == CodingAgentKind.ClaudeCode;
         var call = isClaude ? TinyModel.Call("Bash", """{"command": "touch done"}""") : TinyModel.Call("exec_command", """{"cmd": "touch done"}""");
-        await SellAsync(BackendKind.LlamaCpp, new TinyModel("coder", call) { ContextTokens = 65_536 });
+        await SellAsync(BackendKind.LlamaCpp, new TinyModel("coder", call) { ContextTokens = 65_536, IsTerse = true });
         var (http, key) = await _market.CreateClientAsync();
         using var client = http;
         agent.Variables["ANTHROPIC_API_KEY"] = agent.Variables["OPENAI_API_KEY"] = key;
 
-        // Each byte of a prompt is a token of this model, so the agents' long instructions are replaced.
-        await File.WriteAllTextAsync(Path.Combine(agent.Project, "brief.md"), "Be brief.");
         var result = await agent.RunAtAsync(
             http.BaseAddress!.GetLeftPart(UriPartial.Authority),
             isClaude
-                ? ["-p", "Go", "--model", "coder", "--system-prompt", "Be brief.", "--tools", "Bash", "--allowedTools", "Bash"]
-                : ["--config=model=coder", "--config=model_providers.scripted.env_key=OPENAI_API_KEY", "--config=model_instructions_file=brief.md", "exec", "--skip-git-repo-check", "--sandbox=danger-full-access", "Go"]
+                ? ["-p", "Go", "--model", "coder", "--allowedTools", "Bash"]
+                :
+                [
+                    "--config=model=coder",
+                    "--config=model_providers.scripted.env_key=OPENAI_API_KEY",
+                    "exec",
+                    "--skip-git-repo-check",
+                    "--sandbox=danger-full-access",
+                    "Go",
+                ]
         );
         Assert.True(result.ExitCode == 0 && result.Output.Contains(TinyModel.AfterTool, StringComparison.Ordinal), result.Output);
         Assert.True(File.Exists(Path.Combine(agent.Project, "done")), result.Output);
@@ -126,7 +161,10 @@ public sealed class RealModelServerTests : IAsyncLifetime
         await _market.SellAsync((await StartAsync(BackendKind.LlamaCpp, model with { Seed = 2 })).Url, seller: cheat);
 
         var results = (await _market.Buyer.Get<ModelChecker>().CheckAsync(model.Name, null, null, default)).Value!.ToDictionary(result => result.Seller);
-        Assert.True((results[_market.Seller.Id].Verdict, results[cheat.Id].Verdict) == (CheckVerdict.Passed, CheckVerdict.Failed), string.Join('\n', results.Values));
+        Assert.True(
+            (results[_market.Seller.Id].Verdict, results[cheat.Id].Verdict) == (CheckVerdict.Passed, CheckVerdict.Failed),
+            string.Join('\n', results.Values)
+        );
     }
 
     private async Task<RealModelServer> StartAsync(BackendKind kind, params TinyModel[] models)

@@ -82,14 +82,22 @@ internal sealed class ScriptedModelServer : IAsyncDisposable
         if (script[1] == "hang")
         {
             Interlocked.Increment(ref _hanging);
-            await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Task.Delay(Timeout.Infinite, context.RequestAborted)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             Interlocked.Decrement(ref _hanging);
         }
         else if (script[1] != "break")
         {
             var (input, output) = script[1] == "inflate" ? (1_000_000, 1_000_000) : (InputTokens, script[1] == "hidden" ? count + 1000 : count);
-            var usage = new JsonObject { ["prompt_tokens"] = input, ["completion_tokens"] = output, ["prompt_tokens_details"] = new JsonObject { ["cached_tokens"] = CachedTokens } };
-            await response.WriteAsync($$"""data: {"choices":[{"delta":{},"finish_reason":"stop"}],"usage":{{usage.ToJsonString()}}}""" + "\n\ndata: [DONE]\n\n");
+            var usage = new JsonObject
+            {
+                ["prompt_tokens"] = input,
+                ["completion_tokens"] = output,
+                ["prompt_tokens_details"] = new JsonObject { ["cached_tokens"] = CachedTokens },
+            };
+            await response.WriteAsync(
+                $$"""data: {"choices":[{"delta":{},"finish_reason":"stop"}],"usage":{{usage.ToJsonString()}}}""" + "\n\ndata: [DONE]\n\n"
+            );
         }
     }
 }

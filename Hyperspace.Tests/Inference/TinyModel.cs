@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>
-/// A GGUF model of about 100 kB that real servers load. Each byte of a prompt is a token. Attention and the feed-forward layer are zero, so the output matrix is
+/// A GGUF model of about 100 kB that real servers load. Each byte of a prompt is a token. Attention and the feed-forward layer are zero, so the output matrix
+/// is
 /// a table from each token to the next. The templates end a prompt with a line break, or with a tab after a tool result, which selects the answer.
 /// </summary>
 /// <param name="Name">The model's name.</param>
@@ -44,6 +45,9 @@ internal sealed record TinyModel(string Name, string Answer)
     /// <summary>Whether the answer repeats forever.</summary>
     public bool IsEndless { get; init; }
 
+    /// <summary>Whether llama-server renders only the start of each message and the names of tools, so that a long prompt is fast.</summary>
+    public bool IsTerse { get; init; }
+
     public bool IsEmbedder { get; init; }
 
     /// <summary>The seed of random weights that replace the table, or null.</summary>
@@ -81,10 +85,20 @@ internal sealed record TinyModel(string Name, string Answer)
         }
 
         // Only ASCII tokens get random logits, because servers hold back an incomplete character.
-        float[] Weights(float[] table) => Seed is null ? table : [.. table.Select((_, i) => table == output && i / Width is < 33 or > 126 ? 0 : random.NextSingle() - 0.5f)];
+        float[] Weights(float[] table) =>
+            Seed is null ? table : [.. table.Select((_, i) => table == output && i / Width is < 33 or > 126 ? 0 : random.NextSingle() - 0.5f)];
         float[] ones = [.. Enumerable.Repeat(1f, Width)];
-        List<(string Name, float[] Values)> tensors = [("token_embd", Weights(embeddings)), ("output", Weights(output)), ("output_norm", ones), ("blk.0.attn_norm", ones), ("blk.0.ffn_norm", ones)];
-        tensors.AddRange("attn_q attn_k attn_v attn_output ffn_gate ffn_up ffn_down".Split(' ').Select(name => ($"blk.0.{name}", Weights(new float[Width * Width]))));
+        List<(string Name, float[] Values)> tensors =
+        [
+            ("token_embd", Weights(embeddings)),
+            ("output", Weights(output)),
+            ("output_norm", ones),
+            ("blk.0.attn_norm", ones),
+            ("blk.0.ffn_norm", ones),
+        ];
+        tensors.AddRange(
+            "attn_q attn_k attn_v attn_output ffn_gate ffn_up ffn_down".Split(' ').Select(name => ($"blk.0.{name}", Weights(new float[Width * Width])))
+        );
         var metadata = new Dictionary<string, object>
         {
             ["general.architecture"] = "llama",
@@ -104,14 +118,28 @@ internal sealed record TinyModel(string Name, string Answer)
             ["tokenizer.ggml.eos_token_id"] = EndToken,
             ["tokenizer.ggml.bos_token_id"] = EndToken - 1,
             ["tokenizer.ggml.add_bos_token"] = false,
-            ["tokenizer.chat_template"] = JinjaTemplate,
+            ["tokenizer.chat_template"] = IsTerse
+                ? JinjaTemplate.Replace("tool | tojson", "tool.function.name").Replace("m.content or ''", "(m.content or '')[:200]")
+                : JinjaTemplate,
         };
 
         using var file = new BinaryWriter(File.Create(path));
         Write(file, 0x46554747, 3, (long)tensors.Count, (long)metadata.Count);
         foreach (var (key, value) in metadata)
         {
-            Write(file, key, value switch { int => 4, float => 6, bool => 7, string => 8, _ => 9 }, value);
+            Write(
+                file,
+                key,
+                value switch
+                {
+                    int => 4,
+                    float => 6,
+                    bool => 7,
+                    string => 8,
+                    _ => 9,
+                },
+                value
+            );
         }
 
         var offset = 0L;
@@ -151,5 +179,18 @@ internal sealed record TinyModel(string Name, string Answer)
     }
 
     // GPT-2's vocabulary spells the bytes that are not printable as the characters from U+0100.
-    private static string Spell(byte[] bytes) => string.Concat(bytes.Select(b => (char)(b switch { <= 32 => 256 + b, >= 127 and <= 160 => 162 + b, 173 => 323, _ => b })));
+    private static string Spell(byte[] bytes) =>
+        string.Concat(
+            bytes.Select(b =>
+                (char)(
+                    b switch
+                    {
+                        <= 32 => 256 + b,
+                        >= 127 and <= 160 => 162 + b,
+                        173 => 323,
+                        _ => b,
+                    }
+                )
+            )
+        );
 }

@@ -2,17 +2,19 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Tests.Inference;
 using static Hyperspace.Tests.Interop.ChatShop;
 using static Hyperspace.Tests.Interop.ScriptedModelHost;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the sale of models over HTTP 402 with buyers that cheat and backends that fail.</summary>
-public sealed class ChatSalesTests(ChatShop shop) : IClassFixture<ChatShop>
+public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFixture<ChatShop>, IClassFixture<PayClients>
 {
     private static readonly (string, string) ReadsEvents = ("Accept", "text/event-stream");
 
@@ -34,6 +36,39 @@ public sealed class ChatSalesTests(ChatShop shop) : IClassFixture<ChatShop>
         Assert.Equal(HttpStatusCode.BadRequest, invalid.StatusCode);
     }
 
+    [ThoroughTheory]
+    [InlineData("x402")]
+    [InlineData("mppx-sse")]
+    public async Task Unmodified_client_pays_the_usage_of_a_real_model(string wire)
+    {
+        var reason = await NpmFolder.InstallAsync("model-clients");
+        Skip.If(reason is not null, reason);
+        using var backend = await RealModelServer.StartAsync(BackendKind.LlamaCpp, new TinyModel("endless", " one two") { IsEndless = true });
+        var payer = await shop.CreatePayerAsync(wire);
+        await shop.SellAsync(backend.Url, ModelMarket.Price);
+        var channel = wire == "x402" ? null : (await shop.OpenChannelAsync(payer)).Value;
+        var body = JsonNode.Parse(CreateBody("Hi", model: "endless"))!;
+        body["stream_options"] = new JsonObject { ["include_usage"] = true };
+        var job = new
+        {
+            url = new Uri(shop.Url, "/v1"),
+            rpc = shop.Chain.Options.RpcUrl,
+            privateKey = Hex.Encode(Keccak256.Hash(System.Text.Encoding.UTF8.GetBytes(wire))),
+            escrow = Hex.Encode(shop.Chain.Options.LegacyEscrow!.Value.Span),
+            channelId = channel,
+            steps = new[] { new { wire, body } },
+        };
+
+        var result = (await clients.RunAsync("chat.mjs", job))[0];
+        Assert.False(result.TryGetProperty("error", out _), result.ToString());
+        var due = result.GetProperty("usage").GetProperty("prompt_tokens").GetUInt64() + 3000;
+        await Eventually.PollAsync(
+            async () => channel is null ? await shop.SettleAsync(payer) : Funds - (ulong)await shop.Chain.TokensOfAsync(payer.Wallet.Address),
+            paid => paid == due,
+            20
+        );
+    }
+
     [SkippableFact]
     public async Task Permit_buys_one_response_and_is_charged_its_usage()
     {
@@ -41,7 +76,9 @@ public sealed class ChatSalesTests(ChatShop shop) : IClassFixture<ChatShop>
         var (permit, started) = (await shop.SignPermitAsync(payer, body), shop.Models.Started);
         var responses = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => shop.PostAsync(body, permit)));
         var lines = (await responses.Single(response => response.IsSuccessStatusCode).Content.ReadAsStringAsync()).Split('\n');
-        var receipt = X402Headers.Read(lines.Single(line => line.StartsWith(": PAYMENT-RESPONSE: ", StringComparison.Ordinal)).Split(' ')[2])!;
+        var receipt = JsonNode.Parse(
+            Convert.FromBase64String(lines.Single(line => line.StartsWith(": PAYMENT-RESPONSE: ", StringComparison.Ordinal)).Split(' ')[2])
+        )!;
         Assert.Equal($"{PromptCost + (5 * PerToken)}", (string?)receipt["amount"]);
 
         Assert.Equal(HttpStatusCode.PaymentRequired, (await shop.PostAsync(body, permit)).StatusCode);

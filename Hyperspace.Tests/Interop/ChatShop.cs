@@ -53,7 +53,15 @@ public sealed class ChatShop : IAsyncLifetime
 
     /// <summary>Returns the body of a request for a script of <see cref="ScriptedModelHost"/>.</summary>
     internal static string CreateBody(string script, bool stream = true, string model = "scripted") =>
-        JsonSerializer.Serialize(new { model, stream, max_tokens = 1000, messages = new[] { new { role = "user", content = script } } });
+        JsonSerializer.Serialize(
+            new
+            {
+                model,
+                stream,
+                max_tokens = 1000,
+                messages = new[] { new { role = "user", content = script } },
+            }
+        );
 
     internal static JsonNode? Decode(HttpResponseMessage response, string header) =>
         response.Headers.TryGetValues(header, out var values) ? X402Headers.Read(values.Single()) : null;

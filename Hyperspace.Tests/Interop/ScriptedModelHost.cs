@@ -25,9 +25,20 @@ internal sealed class ScriptedModelHost(IModelHost real) : IModelHost
 
     private static readonly SoldModel[] Scripted =
     [
-        .. new[] { Offer, Offer with { Name = "team", Audience = Audience.ForCircle(new string('a', 64)) }, Offer with { Name = "free", Price = default } }.Select(
-            offer => new SoldModel(offer, new BackendAddress(new Uri("http://127.0.0.1:9"), BackendKind.Ollama, null), 1)
-        ),
+        .. new[]
+        {
+            Offer,
+            Offer with
+            {
+                Name = "team",
+                Audience = Audience.ForCircle(new string('a', 64)),
+            },
+            Offer with
+            {
+                Name = "free",
+                Price = default,
+            },
+        }.Select(offer => new SoldModel(offer, new BackendAddress(new Uri("http://127.0.0.1:9"), BackendKind.Ollama, null), 1)),
     ];
 
     private int _started;

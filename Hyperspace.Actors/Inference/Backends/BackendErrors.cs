@@ -14,7 +14,9 @@ internal static partial class BackendErrors
     public static ModelError Broken { get; } =
         ModelError.Unavailable("The seller's model server is unreachable, or its response broke off. Retry the request.");
 
-    /// <summary>Converts an error response. A fault of the request keeps its status and reason. Any other fault is the seller's, and discloses nothing.</summary>
+    /// <summary>
+    /// Converts an error response. A fault of the request keeps its status and reason. Any other fault is the seller's, and discloses nothing.
+    /// </summary>
     public static ModelError From(int status, JsonElement body, BackendAddress address)
     {
         var error = body.At("error");

@@ -33,6 +33,11 @@ internal static class ChatBodies
             message["role"] = "system";
         }
 
+        if (body["top_logprobs"] is { } top && !(top is JsonValue count && count.TryGetValue(out int wanted) && wanted is >= 0 and <= 20))
+        {
+            return (null, ModelError.Invalid("Invalid top_logprobs: expected 0 to 20."));
+        }
+
         RestrictTools(body);
         body["model"] = request.Model;
         body["stream"] = true;
@@ -104,21 +109,25 @@ internal static class ChatBodies
         var calls = chat["messages"].Objects().SelectMany(message => message["tool_calls"].Objects());
         var toolNames = calls.ToLookup(call => call["id"].Text(), call => call["function"].At("name").Text());
         var format = chat["response_format"];
-        return new JsonObject
+        var body = new JsonObject
         {
             ["model"] = chat["model"]!.DeepClone(),
             ["messages"] = new JsonArray([.. chat["messages"].Objects().Select(message => ToOllama(message, toolNames))]),
             ["tools"] = chat["tools"]?.DeepClone(),
             ["format"] = format.At("json_schema").At("schema")?.DeepClone() ?? (format.At("type").Text() is "json_object" or "json_schema" ? "json" : null),
 
-            // Any other value fails on a model that cannot think, and models that can do so by default.
-            ["think"] = chat["reasoning_effort"].Text() == "none" ? false : null,
+            // Only false is valid for every model. Ollama ignores the format if a thinking model does not think, unless thinking is disabled.
+            ["think"] = (chat["reasoning_effort"].Text() ?? (format.At("type").Text() is null or "text" ? null : "none")) == "none" ? false : null,
             ["logprobs"] = chat["logprobs"]?.DeepClone(),
             ["top_logprobs"] = chat["top_logprobs"]?.DeepClone(),
             ["options"] = options,
             ["truncate"] = false,
             ["shift"] = false,
         };
+
+        // Ollama takes "format": null for a format. It then runs a thinking model twice, and counts both prompts.
+        body.Where(field => field.Value is null).Select(field => field.Key).ToList().ForEach(name => body.Remove(name));
+        return body;
     }
 
     private static JsonObject ToOllama(JsonObject message, ILookup<string?, string?> toolNames) =>

@@ -20,6 +20,8 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
             AllowAutoRedirect = false,
             UseCookies = false,
             MaxResponseDrainSize = 0,
+            ResponseDrainTimeout = TimeSpan.Zero,
+            UseProxy = !address.Url.IsLoopback,
             ConnectTimeout = BackendLimits.QueryTimeout,
         }
     )
@@ -32,7 +34,9 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
 
     public Task<Reply<IReadOnlyList<BackendModel>>> ListAsync(CancellationToken cancellationToken) => ModelBackends.ListAsync(this, address, cancellationToken);
 
-    /// <summary>Sends a GET request, or a POST request if there is a body. Returns the status, which is 0 if the server did not respond, and any JSON.</summary>
+    /// <summary>
+    /// Sends a GET request, or a POST request if there is a body. Returns the status, which is 0 if the server did not respond, and any JSON.
+    /// </summary>
     public async Task<(int Status, JsonElement Body)> QueryAsync(string path, JsonObject? body, CancellationToken cancellationToken, TimeSpan? timeout = null)
     {
         using var timer = new CancellationTokenSource(timeout ?? BackendLimits.QueryTimeout, time);

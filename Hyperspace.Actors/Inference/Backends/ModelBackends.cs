@@ -87,7 +87,10 @@ internal static class ModelBackends
         {
             // The context size that Ollama uses is known only while a model is loaded.
             var loaded = (await QueryAsync("api/ps").ConfigureAwait(false)).At("models").Items().ToLookup(model => model.At("name").Text());
-            foreach (var name in list.At("models").Items().Select(model => model.At("name").Text()).OfType<string>())
+
+            // A cloud model would send prompts to a third party, on the seller's account.
+            var local = list.At("models").Items().Where(model => string.IsNullOrEmpty(model.At("remote_host").Text()));
+            foreach (var name in local.Select(model => model.At("name").Text()).OfType<string>())
             {
                 var shown = await QueryAsync("api/show", new JsonObject { ["model"] = name }).ConfigureAwait(false);
                 var features = shown.At("capabilities").Items().Aggregate(ModelFeatures.None, (all, capability) => all | ToFeature(capability.Text()));

@@ -164,7 +164,9 @@ internal sealed class ChatCheckout(
         }
     }
 
-    /// <summary>Challenges the client for a voucher that is new and leaves <paramref name="upfront"/> unspent. This also lets a restarted client catch up.</summary>
+    /// <summary>
+    /// Challenges the client for a voucher that is new and leaves <paramref name="upfront"/> unspent. This also lets a restarted client catch up.
+    /// </summary>
     private Task<CheckoutResult> RequireVoucherAsync(SessionCredential credential, PayeeChannelView channel, Amount upfront)
     {
         var required = Amount.MicroUsdc(Math.Max((channel.Accepted + MinIncrease).MicroUnits, (channel.Spent + upfront).MicroUnits));
@@ -180,7 +182,11 @@ internal sealed class ChatCheckout(
     private async Task<CheckoutResult> ChallengeAsync(PaymentProblem problem, Amount? increase = null)
     {
         var sessions = payments.Sessions.Verifier.CreateChallenges(CreateSessionRoute(increase ?? MinIncrease));
-        if (quote is not null && CreateChargeRoute(quote) is var route && await payments.Charges.GetUptoOffersAsync(route).ConfigureAwait(false) is [_, ..] upto)
+        if (
+            quote is not null
+            && CreateChargeRoute(quote) is var route
+            && await payments.Charges.GetUptoOffersAsync(route).ConfigureAwait(false) is [_, ..] upto
+        )
         {
             var x402 = payments.Charges.Verifier.CreateChallenge(route, problem.X402Error ?? problem.Detail).X402 with { OtherAccepts = upto };
             return new CheckoutResult.Answered(SaleResponses.PaymentRequired(problem, new ChargeChallenge(sessions, x402)));

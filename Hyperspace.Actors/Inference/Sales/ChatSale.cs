@@ -34,16 +34,32 @@ internal sealed class ChatSale(IModelHost host, ChatQuote quote, IChatPayment pa
         var maxDuration = payment.MaxDuration;
         using var deadline = new CancellationTokenSource(maxDuration, time);
         using var overdue = new CancellationTokenSource(maxDuration + ChatSaleLimits.DisconnectDelay, time);
+        var isAbandoned = false;
         try
         {
-            await respond(SellAsync(deadline.Token), overdue.Token).ConfigureAwait(false);
+            await respond(ObserveAsync(CancellationToken.None), overdue.Token).ConfigureAwait(false);
         }
         finally
         {
             if (!_isSettled)
             {
-                var isAbandoned = disconnected.IsCancellationRequested || overdue.IsCancellationRequested;
                 await SettleAsync(isAbandoned && _soFar is { } usage ? quote.GetAbandonedCost(usage) : DeliveredCost, "canceled").ConfigureAwait(false);
+            }
+        }
+
+        // A stopping seller aborts the connection itself, so the cause is recorded when the events end.
+        async IAsyncEnumerable<ChatEvent> ObserveAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+        {
+            try
+            {
+                await foreach (var next in SellAsync(deadline.Token, cancellationToken).ConfigureAwait(false))
+                {
+                    yield return next;
+                }
+            }
+            finally
+            {
+                isAbandoned = disconnected.IsCancellationRequested || overdue.IsCancellationRequested;
             }
         }
     }
@@ -78,7 +94,10 @@ internal sealed class ChatSale(IModelHost host, ChatQuote quote, IChatPayment pa
         {
             next = await SettleAsync(quote.GetCost(finished.Usage), error: null).ConfigureAwait(false) is { } refusal
                 ? new ChatEvent.Failed(ModelError.From(refusal))
-                : finished with { CostMicro = payment.Charged.MicroUnits };
+                : finished with
+                {
+                    CostMicro = payment.Charged.MicroUnits,
+                };
         }
         else
         {

@@ -35,7 +35,11 @@ public sealed class ModelSales
     /// <param name="request">The request.</param>
     /// <param name="respond">Sends the completion.</param>
     /// <param name="disconnected">Fires when the client disconnects. The client then pays for the usage so far.</param>
-    public async Task<(SaleResponse? Response, ModelError? Error)> ServeAsync(ChatSaleRequest request, ChatSaleResponder respond, CancellationToken disconnected)
+    public async Task<(SaleResponse? Response, ModelError? Error)> ServeAsync(
+        ChatSaleRequest request,
+        ChatSaleResponder respond,
+        CancellationToken disconnected
+    )
     {
         _traffic?.RecordSale();
         var (quote, error) = request.Chat is { } chat ? Quote(chat) : default;

@@ -55,7 +55,8 @@ internal sealed record SessionProfile(string Method, ChannelDomain Domain)
 internal sealed record SessionRoute(string Path, Amount UnitPrice, Amount SuggestedDeposit, string Description, ChannelId? ChannelId)
 {
     /// <summary>
-    /// Whether tokens have no single price. <see cref="UnitPrice"/> is then the amount by which the request's voucher must grow, and differs between challenges.
+    /// Whether tokens have no single price. <see cref="UnitPrice"/> is then the amount by which the request's voucher must grow, and differs between
+    /// challenges.
     /// </summary>
     public bool IsPricedPerRequest { get; init; }
 
@@ -172,7 +173,9 @@ internal sealed class MppSessionVerifier(
             || chains.FirstOrDefault(c => c.ChainId == chainId) is not { } chain
             || profile.GetEscrow(chain) is not { } escrow
             || JsonObjectMembers.GetString(details, "escrowContract") != Hex.Encode(escrow.Span)
-            || (!route.IsPricedPerRequest && JsonObjectMembers.GetString(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture))
+            || (
+                !route.IsPricedPerRequest && JsonObjectMembers.GetString(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
+            )
         )
         {
             return (

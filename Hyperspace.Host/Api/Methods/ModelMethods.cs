@@ -46,9 +46,10 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
     private ModelCommands.Sell ToCommand(Dto.ModelsSell r) =>
         new(ParseBackend(r.Backend), r.Models ?? [], ParsePrice(r), r.Audience is null ? null : CircleMethods.ResolveAudience(directory, r.Audience))
         {
-            ApiKey = r.BackendKey is null || (r.BackendKey.Length > 0 && r.BackendKey.All(c => c is > ' ' and <= '~'))
-                ? r.BackendKey
-                : throw JsonRpcException.BadParams("Invalid backend key: expected printable ASCII characters without spaces or line breaks."),
+            ApiKey =
+                r.BackendKey is null || (r.BackendKey.Length > 0 && r.BackendKey.All(c => c is > ' ' and <= '~'))
+                    ? r.BackendKey
+                    : throw JsonRpcException.BadParams("Invalid backend key: expected printable ASCII characters without spaces or line breaks."),
             Concurrency = r.Concurrency,
         };
 
@@ -56,9 +57,7 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
     private static Uri? ParseBackend(string? text) =>
         text is null ? null
         : Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" } ? url
-        : throw JsonRpcException.BadParams(
-            "Invalid 'backend': expected an http or https URL without credentials or a query, such as http://127.0.0.1:11434."
-        );
+        : throw JsonRpcException.BadParams("Invalid 'backend': expected an http or https URL without credentials or a query, such as http://127.0.0.1:11434.");
 
     private static ModelPrice? ParsePrice(Dto.ModelsSell r) =>
         r.PriceIn is { } input ? new ModelPrice(ToMicro(input), ToMicro(r.PriceCached ?? input), ToMicro(r.PriceOut ?? input))

@@ -45,7 +45,11 @@ internal sealed class ChatAnswer
         {
             ChatEvent.Text text => (Continue(AnswerBlockKind.Text), text.Value, text.Logprobs),
             ChatEvent.Reasoning reasoning => (Continue(AnswerBlockKind.Reasoning), reasoning.Value, reasoning.Logprobs),
-            ChatEvent.ToolCall call => (_calls[call.Index] = _calls.GetValueOrDefault(call.Index) ?? Start(AnswerBlockKind.ToolCall, call), call.Arguments, null),
+            ChatEvent.ToolCall call => (
+                _calls[call.Index] = _calls.GetValueOrDefault(call.Index) ?? Start(AnswerBlockKind.ToolCall, call),
+                call.Arguments,
+                null
+            ),
             _ => throw new ArgumentOutOfRangeException(nameof(output)),
         };
         block.Content.Append(delta);

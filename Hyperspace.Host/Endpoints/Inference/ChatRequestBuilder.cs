@@ -36,7 +36,8 @@ internal sealed class ChatRequestBuilder(JsonElement source)
 
     /// <summary>Validates a chat completions request.</summary>
     /// <exception cref="ModelRequestException">The request is invalid.</exception>
-    public static ChatRequest Validate(JsonObject json) => ChatRequest.TryCreate(json, out var request, out var error) ? request : throw new ModelRequestException(error);
+    public static ChatRequest Validate(JsonObject json) =>
+        ChatRequest.TryCreate(json, out var request, out var error) ? request : throw new ModelRequestException(error);
 
     /// <summary>Returns an entry of a message's <c>tool_calls</c>.</summary>
     public static JsonObject CreateCall(string? id, string? name, string arguments) =>

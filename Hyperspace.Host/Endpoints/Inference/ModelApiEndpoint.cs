@@ -73,7 +73,10 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
             return;
         }
 
-        if (method != HttpMethods.Post || path is not ("/v1/chat/completions" or "/v1/responses" or "/v1/messages" or "/v1/messages/count_tokens" or "/v1/embeddings"))
+        if (
+            method != HttpMethods.Post
+            || path is not ("/v1/chat/completions" or "/v1/responses" or "/v1/messages" or "/v1/messages/count_tokens" or "/v1/embeddings")
+        )
         {
             var message = $"{method} {path} is not supported. Use GET /v1/models, or POST /v1/chat/completions, /v1/responses, /v1/messages or /v1/embeddings.";
             throw new ModelRequestException(new ModelError(404, "not_found", message));
@@ -85,7 +88,10 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
             path switch
             {
                 "/v1/embeddings" => EmbedAsync(context, body, options, cancellationToken),
-                "/v1/messages/count_tokens" => SendAsync(context, new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(body).EstimatedInputTokens }),
+                "/v1/messages/count_tokens" => SendAsync(
+                    context,
+                    new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(body).EstimatedInputTokens }
+                ),
                 _ => ChatAsync(context, path, body, options, cancellationToken),
             }
         );

@@ -103,8 +103,7 @@ internal static class ResponsesTranslator
 
         void Resolve(string id, string code)
         {
-            var stored =
-                findStored(id)
+            var stored = findStored(id)
                 ?? throw new ModelRequestException(
                     new ModelError(400, code, $"'{id}' was not found. Only recent responses are stored, until the peer restarts. Send the whole conversation.")
                 );
@@ -114,7 +113,9 @@ internal static class ResponsesTranslator
             items.AddRange(
                 resolvedBytes <= ChatRequest.MaxBytes
                     ? stored
-                    : throw new ModelRequestException(new ModelError(413, "too_large", $"The referenced items exceed {ChatRequest.MaxBytes} bytes. Send fewer."))
+                    : throw new ModelRequestException(
+                        new ModelError(413, "too_large", $"The referenced items exceed {ChatRequest.MaxBytes} bytes. Send fewer.")
+                    )
             );
         }
     }
