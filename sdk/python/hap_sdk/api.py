@@ -217,6 +217,27 @@ class Audit(Record):
     """The differences found, one sentence each."""
 
 
+class AvailableModel(Record):
+    """One seller's offer of a model that this peer can use."""
+
+    name: str
+    """The model's name."""
+    price_in: float
+    """The price of input tokens, in USDC per million."""
+    price_out: float
+    """The price of output tokens, in USDC per million."""
+    price_cached: float
+    """The price of cached input tokens, in USDC per million."""
+    features: List[str]
+    """The supported features: "chat", "embeddings", "tools" and "images"."""
+    context_tokens: Optional[int]
+    """The size of the context, in tokens, or null if it is unknown."""
+    seller: str
+    """The seller's peer ID."""
+    trust: str
+    """The seller's relation to this peer: "own", "circle" (a member or a trusted peer) or "stranger"."""
+
+
 class BridgedTools(Record):
     """The result of registering an MCP server."""
 
@@ -449,6 +470,17 @@ class ConnectedPeer(Record):
     """The peer ID of the relay, or null if the path is not relayed."""
     limited: bool
     """Whether the relay limits the data and duration of the connection."""
+
+
+class CreatedModelKey(Record):
+    """A new inference key."""
+
+    name: str
+    """The key's name."""
+    limit: float
+    """The maximum amount, in USDC, that the key can spend in total."""
+    secret: str
+    """The API key for model clients. The peer stores only its hash."""
 
 
 class Credit(Record):
@@ -1011,6 +1043,30 @@ class MemoryState(Record):
     """The number of peers in the ring that stores this peer's notes, at most 8."""
 
 
+class ModelCatalog(Record):
+    """The models that a peer sells and can use."""
+
+    sold: List[OfferedModel]
+    """The models that this peer sells."""
+    available: List[AvailableModel]
+    """The models that this peer can use, including its own, with one entry per seller."""
+
+
+class ModelKey(Record):
+    """An inference key."""
+
+    name: str
+    """The key's name."""
+    limit: float
+    """The maximum amount, in USDC, that the key can spend in total."""
+    spent: float
+    """The amount spent, in USDC. It includes the reservations of requests that a crash interrupted."""
+    reserved: float
+    """The amount, in USDC, that is reserved for requests in flight."""
+    created_at: str
+    """The creation time."""
+
+
 class Neighbour(Record):
     """A summary of a connected peer."""
 
@@ -1078,6 +1134,29 @@ class NotedTask(Record):
 
     task_id: str
     """The task ID."""
+
+
+class OfferedModel(Record):
+    """A model that this peer sells."""
+
+    name: str
+    """The model's name. Its earnings are listed under "model:" and this name."""
+    price_in: float
+    """The price of input tokens, in USDC per million."""
+    price_out: float
+    """The price of output tokens, in USDC per million."""
+    price_cached: float
+    """The price of cached input tokens, in USDC per million."""
+    features: List[str]
+    """The supported features: "chat", "embeddings", "tools" and "images"."""
+    context_tokens: Optional[int]
+    """The size of the context, in tokens, or null if it is unknown."""
+    audience: Optional[str]
+    """The peers that can use the model: "public", "private" or a circle's name."""
+    backend: str
+    """The URL of the model server."""
+    concurrency: int
+    """The maximum number of concurrent requests to the server."""
 
 
 class OpenQuestion(Record):
@@ -1503,6 +1582,23 @@ class RunPreview(Record):
     """The peers that would receive the whole run: "private", "public" or a circle's name."""
     outline: Optional[Run]
     """The outline that the public would receive, or null if none would be published."""
+
+
+class SellerCheck(Record):
+    """The result of checking one seller's model."""
+
+    seller: str
+    """The seller's peer ID."""
+    reference: Optional[str]
+    """The reference's peer ID, or null if no trusted peer sells the model."""
+    verdict: str
+    """The verdict: "passed", "failed" or "inconclusive". An inconclusive check does not count as a pass or a failure."""
+    gap: Optional[float]
+    """The median gap between the logprobs, from 0 to 10, or null if too few were returned. Up to 0.15 passes, and 0.4 or more fails."""
+    cost: float
+    """The amount paid to the seller and the reference for completed requests, in USDC."""
+    reason: str
+    """A sentence that explains the verdict."""
 
 
 class ServedTaskType(Record):
@@ -2081,6 +2177,7 @@ LedgerLinePage._records = {"lines": StatementLine}
 Lesson._records = {"ratings": PeerRating}
 LessonPage._records = {"lessons": Lesson}
 ListedSession._records = {"budget": Budget}
+ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}
 PeerEvents._records = {"events": PeerEvent}
 PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork, "network": NetworkStatus, "traffic": TrafficStatus}
@@ -2156,6 +2253,9 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "micropayments.channel.list",
         "micropayments.channel.open",
         "micropayments.channel.transferred",
+        "models.key.list",
+        "models.list",
+        "models.sell",
         "node.connect",
         "node.diagnose",
         "node.disk",

@@ -120,6 +120,13 @@ export const methods = {
   "micropayments.channel.transfer": false,
   "micropayments.channel.transferred": true,
   "micropayments.fetch": "idempotencyKey",
+  "models.check": false,
+  "models.key.create": false,
+  "models.key.list": true,
+  "models.key.revoke": false,
+  "models.list": true,
+  "models.remove": false,
+  "models.sell": true,
   "node.connect": true,
   "node.diagnose": true,
   "node.disk": true,
@@ -337,6 +344,24 @@ export interface Api {
     }
     /** Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments require a configured chain, and use the Machine Payments Protocol (MPP) method "evm/charge" or the x402 v2 scheme "exact". Card payments require a configured card, and use the MPP method "stripe/charge". Redirects are not followed. */
     fetch(params: MicropaymentsFetchParams, options?: CallOptions): Promise<Fetched>
+  }
+  models: {
+    /** Checks that sellers serve the chat model that they name. Sends 8 generated prompts to each seller and to a trusted reference, and compares the top logprobs of the first token. The requests are paid, within the daily limit. A seller that fails has half its reputation until it passes a later check. */
+    check(params: ModelsCheckParams, options?: CallOptions): Promise<SellerCheck[]>
+    key: {
+      /** Creates an inference key, which allows only the model endpoints under /v1. Only this call returns the key's secret. */
+      create(params: ModelsKeyCreateParams, options?: CallOptions): Promise<CreatedModelKey>
+      /** Lists the inference keys and their spending, without their secrets. */
+      list(params?: Record<string, never>, options?: CallOptions): Promise<ModelKey[]>
+      /** Revokes and deletes an inference key, and returns it. A paid request in flight ends at its next voucher batch. */
+      revoke(params: ModelsKeyRevokeParams, options?: CallOptions): Promise<ModelKey>
+    }
+    /** Lists the models that this peer sells, and the models that it can use. */
+    list(params?: Record<string, never>, options?: CallOptions): Promise<ModelCatalog>
+    /** Stops selling a model, and returns it. */
+    remove(params: ModelsRemoveParams, options?: CallOptions): Promise<OfferedModel>
+    /** Sells the models of a model server, and returns them. Models with the same names are replaced. */
+    sell(params?: ModelsSellParams, options?: CallOptions): Promise<OfferedModel[]>
   }
   node: {
     /** Connects to a peer. */
@@ -1120,6 +1145,56 @@ export interface MicropaymentsFetchParams {
   timeoutMs?: number | null | undefined
 }
 
+/** The parameters of models.check. */
+export interface ModelsCheckParams {
+  /** The model's name. */
+  name: string
+  /** The peer ID of the only seller to check. If omitted, up to 8 sellers are checked. */
+  seller?: string | null | undefined
+  /** The peer ID of the seller to trust: this peer, a circle member or a trusted peer. Defaults to this peer, or the cheapest. */
+  reference?: string | null | undefined
+}
+
+/** The parameters of models.key.create. */
+export interface ModelsKeyCreateParams {
+  /** The key's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens. */
+  name: string
+  /** The maximum amount, in USDC, that the key can spend in total. With 0, the key can use only free models. Default: 1. */
+  limit?: number | string | null | undefined
+}
+
+/** The parameters of models.key.revoke. */
+export interface ModelsKeyRevokeParams {
+  /** The key's name. */
+  name: string
+}
+
+/** The parameters of models.remove. */
+export interface ModelsRemoveParams {
+  /** The model's name. */
+  name: string
+}
+
+/** The parameters of models.sell. */
+export interface ModelsSellParams {
+  /** The URL of an Ollama, llama.cpp, vLLM or other OpenAI-compatible server. If omitted, servers on this machine are detected. */
+  backend?: string | null | undefined
+  /** The server's API key. It stays on this peer, and no method returns it. */
+  backendKey?: string | null | undefined
+  /** The names of the models to sell. If omitted, all of the server's models are sold. */
+  models?: string[] | null | undefined
+  /** The price of input tokens, in USDC per million. If omitted, a new model is free. */
+  priceIn?: number | string | null | undefined
+  /** The price of output tokens, in USDC per million. Defaults to the input price. */
+  priceOut?: number | string | null | undefined
+  /** The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it. */
+  priceCached?: number | string | null | undefined
+  /** "public", "private" or a circle's name. A replaced model keeps its audience. A new model defaults to "public" if it has a price, and otherwise to the default circle. */
+  audience?: string | null | undefined
+  /** The maximum number of concurrent requests to the server. Defaults to the number that the server reports. */
+  concurrency?: number | null | undefined
+}
+
 /** The parameters of node.connect. */
 export interface NodeConnectParams {
   /** The peer's multiaddr, such as /ip4/127.0.0.1/tcp/4001/p2p/12D3KooW…. */
@@ -1734,6 +1809,26 @@ export interface Audit {
   differences: string[]
 }
 
+/** One seller's offer of a model that this peer can use. */
+export interface AvailableModel {
+  /** The model's name. */
+  name: string
+  /** The price of input tokens, in USDC per million. */
+  priceIn: number
+  /** The price of output tokens, in USDC per million. */
+  priceOut: number
+  /** The price of cached input tokens, in USDC per million. */
+  priceCached: number
+  /** The supported features: "chat", "embeddings", "tools" and "images". */
+  features: string[]
+  /** The size of the context, in tokens, or null if it is unknown. */
+  contextTokens: number | null
+  /** The seller's peer ID. */
+  seller: string
+  /** The seller's relation to this peer: "own", "circle" (a member or a trusted peer) or "stranger". */
+  trust: string
+}
+
 /** The result of registering an MCP server. */
 export interface BridgedTools {
   /** The IDs of the tools that are now offered. */
@@ -1950,6 +2045,16 @@ export interface ConnectedPeer {
   relay: string | null
   /** Whether the relay limits the data and duration of the connection. */
   limited: boolean
+}
+
+/** A new inference key. */
+export interface CreatedModelKey {
+  /** The key's name. */
+  name: string
+  /** The maximum amount, in USDC, that the key can spend in total. */
+  limit: number
+  /** The API key for model clients. The peer stores only its hash. */
+  secret: string
 }
 
 /** The credit that this peer extends to a counterparty in one currency. */
@@ -2470,6 +2575,28 @@ export interface MemoryState {
   holders: number
 }
 
+/** The models that a peer sells and can use. */
+export interface ModelCatalog {
+  /** The models that this peer sells. */
+  sold: OfferedModel[]
+  /** The models that this peer can use, including its own, with one entry per seller. */
+  available: AvailableModel[]
+}
+
+/** An inference key. */
+export interface ModelKey {
+  /** The key's name. */
+  name: string
+  /** The maximum amount, in USDC, that the key can spend in total. */
+  limit: number
+  /** The amount spent, in USDC. It includes the reservations of requests that a crash interrupted. */
+  spent: number
+  /** The amount, in USDC, that is reserved for requests in flight. */
+  reserved: number
+  /** The creation time. */
+  createdAt: string
+}
+
 /** A summary of a connected peer. */
 export interface Neighbour {
   /** The peer ID. */
@@ -2532,6 +2659,28 @@ export interface NotePreview {
 export interface NotedTask {
   /** The task ID. */
   taskId: string
+}
+
+/** A model that this peer sells. */
+export interface OfferedModel {
+  /** The model's name. Its earnings are listed under "model:" and this name. */
+  name: string
+  /** The price of input tokens, in USDC per million. */
+  priceIn: number
+  /** The price of output tokens, in USDC per million. */
+  priceOut: number
+  /** The price of cached input tokens, in USDC per million. */
+  priceCached: number
+  /** The supported features: "chat", "embeddings", "tools" and "images". */
+  features: string[]
+  /** The size of the context, in tokens, or null if it is unknown. */
+  contextTokens: number | null
+  /** The peers that can use the model: "public", "private" or a circle's name. */
+  audience: string | null
+  /** The URL of the model server. */
+  backend: string
+  /** The maximum number of concurrent requests to the server. */
+  concurrency: number
 }
 
 /** A question that a task's caller must answer. */
@@ -2926,6 +3075,22 @@ export interface RunPreview {
   audience: string
   /** The outline that the public would receive, or null if none would be published. */
   outline: Run | null
+}
+
+/** The result of checking one seller's model. */
+export interface SellerCheck {
+  /** The seller's peer ID. */
+  seller: string
+  /** The reference's peer ID, or null if no trusted peer sells the model. */
+  reference: string | null
+  /** The verdict: "passed", "failed" or "inconclusive". An inconclusive check does not count as a pass or a failure. */
+  verdict: string
+  /** The median gap between the logprobs, from 0 to 10, or null if too few were returned. Up to 0.15 passes, and 0.4 or more fails. */
+  gap: number | null
+  /** The amount paid to the seller and the reference for completed requests, in USDC. */
+  cost: number
+  /** A sentence that explains the verdict. */
+  reason: string
 }
 
 /** Confirms that the caller is registered as a worker. */

@@ -1118,6 +1118,101 @@ class MicropaymentsChannelMethods(Methods):
         return self._caller.call("micropayments.channel.transferred", params, api.ChannelTransfer)
 
 
+class ModelsMethods(Methods):
+    """models.*"""
+
+    def __init__(self, caller: Caller) -> None:
+        super().__init__(caller)
+        self.key: ModelsKeyMethods = ModelsKeyMethods(caller)
+
+    def check(self, name: str, *, seller: Optional[str] = None, reference: Optional[str] = None) -> List[api.SellerCheck]:
+        """Checks that sellers serve the chat model that they name. Sends 8 generated prompts to each seller and to a trusted reference,
+        and compares the top logprobs of the first token. The requests are paid, within the daily limit. A seller that fails has half
+        its reputation until it passes a later check.
+
+        name: The model's name.
+        seller: The peer ID of the only seller to check. If omitted, up to 8 sellers are checked.
+        reference: The peer ID of the seller to trust: this peer, a circle member or a trusted peer. Defaults to this peer, or the
+            cheapest.
+        """
+        params = {"name": name, "seller": seller, "reference": reference}
+        return self._caller.call("models.check", params, api.SellerCheck)
+
+    def list(self) -> api.ModelCatalog:
+        """Lists the models that this peer sells, and the models that it can use."""
+        return self._caller.call("models.list", {}, api.ModelCatalog)
+
+    def remove(self, name: str) -> api.OfferedModel:
+        """Stops selling a model, and returns it.
+
+        name: The model's name.
+        """
+        params = {"name": name}
+        return self._caller.call("models.remove", params, api.OfferedModel)
+
+    def sell(
+        self,
+        *,
+        backend: Optional[str] = None,
+        backend_key: Optional[str] = None,
+        models: Optional[Sequence[str]] = None,
+        price_in: Optional[api.Amount] = None,
+        price_out: Optional[api.Amount] = None,
+        price_cached: Optional[api.Amount] = None,
+        audience: Optional[str] = None,
+        concurrency: Optional[int] = None,
+    ) -> List[api.OfferedModel]:
+        """Sells the models of a model server, and returns them. Models with the same names are replaced.
+
+        backend: The URL of an Ollama, llama.cpp, v_llm or other OpenAI-compatible server. If omitted, servers on this machine are
+            detected.
+        backend_key: The server's API key. It stays on this peer, and no method returns it.
+        models: The names of the models to sell. If omitted, all of the server's models are sold.
+        price_in: The price of input tokens, in USDC per million. If omitted, a new model is free.
+        price_out: The price of output tokens, in USDC per million. Defaults to the input price.
+        price_cached: The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it.
+        audience: "public", "private" or a circle's name. A replaced model keeps its audience. A new model defaults to "public" if it
+            has a price, and otherwise to the default circle.
+        concurrency: The maximum number of concurrent requests to the server. Defaults to the number that the server reports.
+        """
+        params = {
+            "backend": backend,
+            "backendKey": backend_key,
+            "models": models,
+            "priceIn": price_in,
+            "priceOut": price_out,
+            "priceCached": price_cached,
+            "audience": audience,
+            "concurrency": concurrency,
+        }
+        return self._caller.call("models.sell", params, api.OfferedModel)
+
+
+class ModelsKeyMethods(Methods):
+    """models.key.*"""
+
+    def create(self, name: str, *, limit: Optional[api.Amount] = None) -> api.CreatedModelKey:
+        """Creates an inference key, which allows only the model endpoints under /v1. Only this call returns the key's secret.
+
+        name: The key's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.
+        limit: The maximum amount, in USDC, that the key can spend in total. With 0, the key can use only free models. Default: 1.
+        """
+        params = {"name": name, "limit": limit}
+        return self._caller.call("models.key.create", params, api.CreatedModelKey)
+
+    def list(self) -> List[api.ModelKey]:
+        """Lists the inference keys and their spending, without their secrets."""
+        return self._caller.call("models.key.list", {}, api.ModelKey)
+
+    def revoke(self, name: str) -> api.ModelKey:
+        """Revokes and deletes an inference key, and returns it. A paid request in flight ends at its next voucher batch.
+
+        name: The key's name.
+        """
+        params = {"name": name}
+        return self._caller.call("models.key.revoke", params, api.ModelKey)
+
+
 class NodeMethods(Methods):
     """node.*"""
 
@@ -1911,6 +2006,7 @@ class Api(Methods):
         self.matrix: MatrixMethods = MatrixMethods(caller)
         self.memory: MemoryMethods = MemoryMethods(caller)
         self.micropayments: MicropaymentsMethods = MicropaymentsMethods(caller)
+        self.models: ModelsMethods = ModelsMethods(caller)
         self.node: NodeMethods = NodeMethods(caller)
         self.recursive: RecursiveMethods = RecursiveMethods(caller)
         self.reputation: ReputationMethods = ReputationMethods(caller)
