@@ -89,6 +89,12 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         base.PostStop();
     }
 
+    protected override void ReplyWriteFailed()
+    {
+        base.ReplyWriteFailed();
+        RefuseWaiting((Refusal)WriteFailedReply);
+    }
+
     protected override void OnHandOff()
     {
         var channels = _registry.Get<ActorKeys.PayerChannels>();
