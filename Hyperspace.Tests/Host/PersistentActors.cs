@@ -4,6 +4,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Wallet;
@@ -60,6 +61,15 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
                 ),
             ["a payment"] = n => AskAsync<ActorKeys.PayerChannels>(Pay($"payment-{n}")),
             ["a voucher"] = n => AskAsync<ActorKeys.PayeeChannels>(Voucher(n)),
+            ["an inference key"] = n =>
+                AskAsync<KeysActor>(
+                    new KeyCommand.Create(
+                        new InferenceKey($"key-{n}", Amount.MicroUsdc(1), DateTimeOffset.UnixEpoch)
+                        {
+                            SecretHash = Google.Protobuf.ByteString.CopyFromUtf8($"{n}-secret-hash"),
+                        }
+                    )
+                ),
             ["a round"] = _ => AskAsync<ActorKeys.Ledger>(new LedgerCommands.CloseRound()),
             ["a channel"] = n => AskAsync<ActorKeys.Channels>(new ChannelListCommands.AddPayer(new ChannelKey(Payee, Currency.Parse($"C{n}")))),
             ["a quota lease"] = _ => AskAsync<ActorKeys.Quotas>(new QuotaCommands.Lease(QuotaKind.StrangerCalls, 1, 1)),

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 
@@ -30,6 +31,11 @@ public class ToolsJournalTests
             Tool,
             "0a0474656c6c120d54656c6c7320746f6b656e732e1a047465787422117b2274797065223a226f626a656374227d28033204555344433a0468747470421b7b2275726c223a22687474703a2f2f3132372e302e302e312f227d4802"
         ),
+        ["model-added:1"] = (
+            new ModelAdded(new SoldModel(new("m", new(1, 1, 2), ModelFeatures.Chat, 8), new(new Uri("http://127.0.0.1/"), BackendKind.Ollama, "k"), 4)),
+            "0a0f0a016d1206080110011802180120081a11687474703a2f2f3132372e302e302e312f20022a016b3004"
+        ),
+        ["model-removed:1"] = (new ModelRemoved("m"), "0a016d"),
         ["tool-removed:1"] = (new ToolRemoved("tell"), "0a0474656c6c"),
         ["mcp-server-added:1"] = (Server, "0a0b737464696f3a2f2f6e707812022d7912067365727665721a0c0a034b4559120576616c75652206736572766572"),
         ["tool-withdrawn:1"] = (new ToolWithdrawn("tell"), "0a0474656c6c"),

@@ -15,7 +15,7 @@ internal sealed class MatrixOption
         new("--matrix")
         {
             Description =
-                "The fallbacks of a search without a fitting local result: 'local' for none, 'peers' to send the query to the default circle, or "
+                "The fallbacks of a search without a fitting local result: 'local' for none, 'peers' to send the query to your circle, or "
                 + $"'api=URL' to then also send it to a search API, with the key in {KeyVariable} (default: local). [env: HYPERSPACE_MATRIX]",
         };
 
