@@ -123,6 +123,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly matrix: MatrixApi
   readonly memory: Api['memory']
   readonly micropayments: MicropaymentsApi
+  readonly models: Api['models']
   readonly node: Api['node']
   readonly recursive: RecursiveApi
   readonly reputation: Api['reputation']
@@ -153,6 +154,7 @@ export class Hyperspace implements AsyncDisposable {
     this.ledger = api.ledger
     this.lessons = api.lessons
     this.memory = api.memory
+    this.models = api.models
     this.node = api.node
     this.reputation = api.reputation
     this.selfImproving = api.selfImproving
