@@ -182,6 +182,9 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         );
         request.Headers.Authorization = address.ApiKey is null ? null : new AuthenticationHeaderValue("Bearer", address.ApiKey);
         request.Content = body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+
+        // llama.cpp announces keep-alive but closes the connection after a stream, so a pooled connection could fail the next request.
+        request.Headers.ConnectionClose = address.Kind == BackendKind.LlamaCpp;
         return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
     }
 }

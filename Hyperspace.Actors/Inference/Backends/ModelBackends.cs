@@ -58,7 +58,9 @@ internal static class ModelBackends
                 return address;
             }
 
-            if ((status = status is 401 or 403 or 503 ? status : response.Status) == 0)
+            // llama.cpp lists its models without a key, even if it requires one for everything else.
+            status = status is 401 or 403 or 503 ? status : response.Status;
+            if (status == 0 || (status == 401 && apiKey is null))
             {
                 break;
             }
