@@ -33,6 +33,7 @@ internal static class LogAreas
         ("Hyperspace.Actors.Models.Embedding", "learning"),
         ("Hyperspace.Actors.Memory", "memory"),
         ("Hyperspace.Actors.Search", "memory"),
+        ("Hyperspace.Actors.Inference", "tools"),
         ("Hyperspace.Actors.Tasks", "tasks"),
         ("Hyperspace.Host.Process.PeerProcess", Peer),
         ("Hyperspace.Host.Common.Telemetry", Peer),
