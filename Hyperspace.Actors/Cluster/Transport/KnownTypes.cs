@@ -33,7 +33,9 @@ internal static partial class KnownTypes
     ];
 
     /// <summary>The records, enums and value types of Hyperspace.Contracts, which actors use as messages.</summary>
-    public static IReadOnlyList<Type> Records { get; } = [.. typeof(Refusal).Assembly.GetTypes().Where(IsRecord)];
+    /// <remarks>Model records are excluded. They stay in the leader process, and some hold a backend's key.</remarks>
+    public static IReadOnlyList<Type> Records { get; } =
+    [.. typeof(Refusal).Assembly.GetTypes().Where(type => IsRecord(type) && type.Namespace != "Hyperspace.Contracts.Inference")];
 
     /// <summary>The types in <see cref="Records"/> and all implementations of <see cref="IInternalMessage"/>.</summary>
     public static FrozenSet<Type> All => LazyTypes.Records;
