@@ -44,7 +44,10 @@ internal sealed class KademliaMaintenance(
     public void Start(CancellationToken stopping)
     {
         _stopping = stopping;
-        Completion = Task.WhenAll(Task.Run(LoopAsync, CancellationToken.None), Task.Run(() => RunAsync(RestoreAsync), CancellationToken.None));
+
+        // The first interval starts now, not when the thread pool runs the loop.
+        var timer = time.CreateTimer(_ => _wake.Writer.TryWrite(true), null, options.RefreshInterval, options.RefreshInterval);
+        Completion = Task.WhenAll(Task.Run(() => LoopAsync(timer), CancellationToken.None), Task.Run(() => RunAsync(RestoreAsync), CancellationToken.None));
     }
 
     /// <summary>
@@ -85,9 +88,9 @@ internal sealed class KademliaMaintenance(
         }
     }
 
-    private async Task LoopAsync()
+    private async Task LoopAsync(ITimer refreshTimer)
     {
-        using var timer = time.CreateTimer(_ => _wake.Writer.TryWrite(true), null, options.RefreshInterval, options.RefreshInterval);
+        using var timer = refreshTimer;
         await RunAsync(async () =>
             {
                 await foreach (var _ in _wake.Reader.ReadAllAsync(_stopping).ConfigureAwait(false))
