@@ -57,6 +57,12 @@ public sealed partial class Libp2pSwitch
     /// <summary>Sends an Identify push to every connected peer. If this method is called again during a push, one more push is sent afterward.</summary>
     private void PushIdentify()
     {
+        // A peer that connects later receives the current state through Identify.
+        if (_connections.All.Count == 0)
+        {
+            return;
+        }
+
         lock (_gate)
         {
             _pushRequested = true;
