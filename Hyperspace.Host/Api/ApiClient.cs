@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -31,6 +32,32 @@ internal sealed class ApiClient : IDisposable
 
     /// <summary>Creates an HTTP client for the local peer. It ignores HTTP_PROXY and similar variables, because a proxy would receive the API token.</summary>
     public static HttpClient CreateHttpClient(TimeSpan timeout) => new(new SocketsHttpHandler { UseProxy = false }) { Timeout = timeout };
+
+    /// <summary>Returns the location of the ready peer that uses a data directory, or null if none responds within two seconds.</summary>
+    /// <remarks>A killed peer leaves its URL behind, and another peer or another program may have taken the port since.</remarks>
+    public static async Task<PeerLocation?> FindReadyPeerAsync(string dataDirectory, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (PeerLocation.Read(dataDirectory) is not { } peer)
+            {
+                return null;
+            }
+
+            using var client = new ApiClient(peer.Url, peer.Token, TimeSpan.FromSeconds(2));
+            using var ready = await client._http.GetAsync("readyz", cancellationToken);
+
+            // The readiness check needs no token, so any peer passes it.
+            using var authorized = ready.IsSuccessStatusCode ? await client._http.GetAsync("rpc", cancellationToken) : null;
+            return authorized is { StatusCode: not HttpStatusCode.Unauthorized } ? peer : null;
+        }
+        catch (Exception e)
+            when (e is HttpRequestException or IOException or FormatException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+            )
+        {
+            return null;
+        }
+    }
 
     /// <summary>Creates a client for the running peer that uses the given data directory.</summary>
     /// <exception cref="CommandException">No peer is running on the directory, or its address and token files cannot be read.</exception>

@@ -34,7 +34,6 @@ internal static partial class BackgroundPeer
     /// <summary>The value of <see cref="BackgroundVariable"/> if the wallet password is on stdin, where other processes cannot read it.</summary>
     private const string PasswordOnStdin = "password";
 
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Whether this process is a background peer, whose output goes to the log file.</summary>
@@ -112,7 +111,7 @@ internal static partial class BackgroundPeer
     )
     {
         PrivateFiles.CreateDirectory(dataDirectory);
-        if (await IsReadyAsync(dataDirectory, cancellationToken))
+        if (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
         {
             return false;
         }
@@ -210,21 +209,6 @@ internal static partial class BackgroundPeer
         start.Environment[BackgroundVariable] = hasPassword ? PasswordOnStdin : "1";
         start.Environment["HYPERSPACE_DATA"] = dataDirectory;
         return start;
-    }
-
-    private static async Task<bool> IsReadyAsync(string dataDirectory, CancellationToken cancellationToken)
-    {
-        try
-        {
-            using var http = ApiClient.CreateHttpClient(ProbeTimeout);
-            return PeerLocation.Read(dataDirectory) is { } peer && (await http.GetAsync(new Uri(peer.Url, "readyz"), cancellationToken)).IsSuccessStatusCode;
-        }
-        catch (Exception e)
-            when (e is HttpRequestException or IOException or FormatException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
-            )
-        {
-            return false;
-        }
     }
 
     private static bool IsPortFree(IPAddress address, int port)

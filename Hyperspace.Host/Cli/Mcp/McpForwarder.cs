@@ -36,7 +36,6 @@ internal sealed class McpForwarder(
     private const int MaxAttempts = 3;
     private const string RevisionMember = "io.modelcontextprotocol/protocolVersion";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly HttpClient _http = ApiClient.CreateHttpClient(Timeout.InfiniteTimeSpan);
@@ -56,19 +55,8 @@ internal sealed class McpForwarder(
     public static JsonObject? GetMeta(JsonObject message) => (message["params"] as JsonObject)?["_meta"] as JsonObject;
 
     /// <summary>Returns whether a peer is ready now. Does not start a peer or wait for one.</summary>
-    public async Task<bool> IsReadyAsync(CancellationToken cancellationToken)
-    {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ProbeTimeout);
-        try
-        {
-            return await FindReadyPeerAsync(timeout.Token) is not null;
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return false;
-        }
-    }
+    public async Task<bool> IsReadyAsync(CancellationToken cancellationToken) =>
+        await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null;
 
     /// <summary>Waits until a peer is ready, starting one if necessary.</summary>
     /// <exception cref="PeerUnreachableException">The peer did not start.</exception>
@@ -251,7 +239,7 @@ internal sealed class McpForwarder(
             timeout.CancelAfter(StartTimeout);
             while (true)
             {
-                if (await FindReadyPeerAsync(timeout.Token) is { } found)
+                if (await ApiClient.FindReadyPeerAsync(dataDirectory, timeout.Token) is { } found)
                 {
                     _peer = found;
                     return found;
@@ -276,25 +264,6 @@ internal sealed class McpForwarder(
         finally
         {
             _resolveLock.Release();
-        }
-    }
-
-    /// <summary>Reads the peer's address and token from the data directory, or returns null if no ready peer responds at that address.</summary>
-    private async Task<PeerLocation?> FindReadyPeerAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            if (PeerLocation.Read(dataDirectory) is not { } found)
-            {
-                return null;
-            }
-
-            using var response = await _http.GetAsync(new Uri(found.Url, "readyz"), cancellationToken);
-            return response.IsSuccessStatusCode ? found : null;
-        }
-        catch (Exception e) when (e is HttpRequestException or IOException or UriFormatException)
-        {
-            return null;
         }
     }
 }
