@@ -85,21 +85,15 @@ internal static class ApiServer
             return;
         }
 
+        string? inferenceKey = null;
         if (
             !(A2aEndpoint.IsCardRequest(context.Request) && !IsFromOtherOrigin(context.Request))
             && DashboardEndpoint.GetSocketSessionExpiry(context) is null
             && !token.Matches(GetToken(context.Request))
-            && !await HasInferenceKeyAsync(context, health, startupTimeout)
+            && (inferenceKey = GetInferenceKey(context.Request)) is null
         )
         {
-            context.Response.Headers.WWWAuthenticate = "Bearer";
-            await WriteErrorAsync(
-                context,
-                HttpStatusCode.Unauthorized,
-                context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
-                    ? "Missing, invalid or revoked API key. Create one with 'hyperspace models key create NAME'."
-                    : "Missing or invalid token. Send 'Authorization: Bearer TOKEN' with the token from the api-token file in the data directory."
-            );
+            await WriteUnauthorizedAsync(context);
             return;
         }
 
@@ -110,25 +104,39 @@ internal static class ApiServer
             return;
         }
 
+        // The inference keys are known only once the peer has started.
+        if (inferenceKey is not null)
+        {
+            if (await context.RequestServices.GetRequiredService<InferenceKeys>().AuthenticateAsync(inferenceKey) is not { } keyId)
+            {
+                await WriteUnauthorizedAsync(context);
+                return;
+            }
+
+            context.Items[ModelApiEndpoint.KeyIdItem] = keyId;
+        }
+
         await next(context);
     }
 
-    // An inference key allows only the model API. The keys are known once the peer has started.
-    private static async Task<bool> HasInferenceKeyAsync(HttpContext context, PeerHealth health, TimeSpan startupTimeout)
-    {
-        if (
-            !context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
-            || GetToken(context.Request) is not { } secret
-            || !secret.StartsWith(InferenceKeys.Prefix, StringComparison.Ordinal)
-        )
-        {
-            return false;
-        }
+    // An inference key allows only the model API. Anthropic clients send both headers if both of their variables are set.
+    private static string? GetInferenceKey(HttpRequest request) =>
+        request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
+            ? Array.Find([GetToken(request), request.Headers["X-Api-Key"].ToString()], key =>
+                key?.StartsWith(InferenceKeys.Prefix, StringComparison.Ordinal) == true
+            )
+            : null;
 
-        var hasStarted = health.HasStarted || await health.WaitForStartAsync(startupTimeout, context.RequestAborted);
-        var keyId = hasStarted ? await context.RequestServices.GetRequiredService<InferenceKeys>().AuthenticateAsync(secret) : null;
-        context.Items[ModelApiEndpoint.KeyIdItem] = keyId;
-        return keyId is not null;
+    private static Task WriteUnauthorizedAsync(HttpContext context)
+    {
+        context.Response.Headers.WWWAuthenticate = "Bearer";
+        return WriteErrorAsync(
+            context,
+            HttpStatusCode.Unauthorized,
+            context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
+                ? "Missing, invalid or revoked API key. Create one with 'hyperspace models key create NAME'."
+                : "Missing or invalid token. Send 'Authorization: Bearer TOKEN' with the token from the api-token file in the data directory."
+        );
     }
 
     private static async Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping)
