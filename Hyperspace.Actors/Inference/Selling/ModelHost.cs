@@ -77,7 +77,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
             yield break;
         }
 
-        var usage = job.Clamp(new TokenUsage(completed.InputTokens, 0, 0), model.Offer);
+        var usage = job.Clamp(job.Estimate(new TokenUsage(completed.InputTokens, 0, 0)), model.Offer);
         foreach (var vector in completed.Vectors)
         {
             yield return new EmbeddingVector(vector) { UsageSoFar = usage };
