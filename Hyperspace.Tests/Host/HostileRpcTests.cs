@@ -70,6 +70,8 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.ToolStream, "", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "", "InvalidArgument")]
+    [InlineData(RpcMethods.ModelRequest, "ffffffff", "InvalidArgument")]
+    [InlineData(RpcMethods.ModelRequest, "", "InvalidArgument")]
     [InlineData(RpcMethods.MatrixSearch, "ffffffff", "PermissionDenied")]
     [InlineData(RpcMethods.IndexFind, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.IndexFind, "0d01000000", "Payload")]

@@ -1,6 +1,7 @@
 using System.ClientModel;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Inference.Backends;
 using Hyperspace.Actors.Inference.Checks;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Tests.Circles;
@@ -79,6 +80,21 @@ public sealed class RealModelServerTests : IAsyncLifetime
         var cut = (await Connect("endless").CompleteChatAsync(["Hi"], new() { MaxOutputTokenCount = 7 })).Value;
         Assert.Equal((ChatFinishReason.Length, 7), (cut.FinishReason, cut.Usage.OutputTokenCount));
         await Assert.ThrowsAnyAsync<IOException>(() => Connect("broken").CompleteChatStreamingAsync("Hi").ToListAsync().AsTask());
+
+        // The model would never produce this text without the schema.
+        var format = ChatResponseFormat.CreateJsonSchemaFormat("answer", BinaryData.FromString("""{"const":"yes"}"""));
+        Assert.Equal(
+            "\"yes\"",
+            (await Connect("endless").CompleteChatAsync(["Hi"], new() { ResponseFormat = format, MaxOutputTokenCount = 30 })).Value.Content[0].Text.Trim()
+        );
+
+        // A tool call that the token limit truncated does not end the conversation.
+        var truncated = new AssistantChatMessage([ChatToolCall.CreateFunctionToolCall("1", "weather", BinaryData.FromString("""{"city": "Pa"""))]);
+        var resumed = await Connect("caller").CompleteChatAsync(["Hi", truncated, new ToolChatMessage("1", "Invalid arguments")], new() { Tools = { tool } });
+        Assert.Equal(TinyModel.AfterTool, resumed.Value.Content[0].Text.Trim());
+
+        var detected = await ModelBackends.DetectAsync([1, _servers[0].Url.Port, scripted.Url.Port], TimeProvider.System, default);
+        Assert.Equal([kind, BackendKind.OpenAiCompatible], detected.Select(backend => backend.Kind));
 
         // Neither a prompt nor an input is truncated silently.
         var tooLong = new string('x', 5000);

@@ -5,8 +5,7 @@ namespace Hyperspace.Tests.Inference;
 
 /// <summary>
 /// A GGUF model of about 100 kB that real servers load. Each byte of a prompt is a token. Attention and the feed-forward layer are zero, so the output matrix
-/// is
-/// a table from each token to the next. The templates end a prompt with a line break, or with a tab after a tool result, which selects the answer.
+/// is a table from each token to the next. The templates end a prompt with a line break, or with a tab after a tool result, which selects the answer.
 /// </summary>
 /// <param name="Name">The model's name.</param>
 /// <param name="Answer">The answer. Each word is one token.</param>

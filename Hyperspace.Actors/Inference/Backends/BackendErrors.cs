@@ -12,7 +12,7 @@ internal static partial class BackendErrors
 
     /// <summary>The error for a server that cannot be reached, or whose connection or output broke.</summary>
     public static ModelError Broken { get; } =
-        ModelError.Unavailable("The seller's model server is unreachable, or its response broke off. Retry the request.");
+        ModelError.Unavailable("The seller's model server is unreachable, or its response was interrupted. Retry the request.");
 
     /// <summary>
     /// Converts an error response. A fault of the request keeps its status and reason. Any other fault is the seller's, and discloses nothing.
@@ -26,6 +26,9 @@ internal static partial class BackendErrors
         return status switch
         {
             not (401 or 403) when TooLong().IsMatch(reason) => new(400, ModelError.ContextLengthExceeded, reason),
+            500 when reason.StartsWith("image input is not supported", StringComparison.Ordinal) => ModelError.Invalid(
+                "The model does not accept images. Remove them, or choose another model."
+            ),
             400 or 413 or 422 or 501 => new(status == 501 ? 400 : status, error.At("code").Text() ?? "invalid_params", reason),
             404 => new(404, "model_not_found", reason),
             429 => new(429, "rate_limited", reason),

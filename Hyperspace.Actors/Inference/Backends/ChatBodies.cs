@@ -17,27 +17,20 @@ internal static class ChatBodies
         .. "messages tools tool_choice parallel_tool_calls response_format stop logprobs top_logprobs logit_bias reasoning_effort".Split(' '),
     ];
 
+    // Some servers fetch a URL from a field that others ignore, such as audio_url.
+    private static readonly string[] MessageFields = ["role", "content", "name", "tool_calls", "tool_call_id", "reasoning_content", "reasoning"];
+
     /// <summary>Returns the body for a backend, or the reason that the request is rejected.</summary>
     public static (JsonObject? Body, ModelError? Error) Create(ChatRequest request, BackendKind kind)
     {
         var body = StrictJson.ParseNode(request.Body.Span)!.AsObject();
-        body.Select(field => field.Key).Where(name => !AllowedFields.Contains(name)).ToList().ForEach(name => body.Remove(name));
-        var contents = body["messages"].Objects().Select(message => message["content"]).Where(content => content is not null && content.Text() is null);
-        if (contents.Any(content => content is not JsonArray parts || !parts.All(IsAllowedPart)))
+        Retain(body, AllowedFields);
+        if (Validate(body) is { } error)
         {
-            return (null, ModelError.Invalid("Invalid content: expected text, and images as base64 data: URLs. The seller does not fetch URLs or files."));
+            return (null, ModelError.Invalid(error));
         }
 
-        foreach (var message in body["messages"].Objects().Where(message => message["role"].Text() == "developer"))
-        {
-            message["role"] = "system";
-        }
-
-        if (body["top_logprobs"] is { } top && !(top is JsonValue count && count.TryGetValue(out int wanted) && wanted is >= 0 and <= 20))
-        {
-            return (null, ModelError.Invalid("Invalid top_logprobs: expected 0 to 20."));
-        }
-
+        body["messages"].Objects().ToList().ForEach(CleanMessage);
         RestrictTools(body);
         body["model"] = request.Model;
         body["stream"] = true;
@@ -56,6 +49,54 @@ internal static class ChatBodies
 
         return (body, null);
     }
+
+    // Servers answer some invalid values with status 500, for which the buyer would blame the seller.
+    private static string? Validate(JsonObject body) =>
+        body["messages"].Objects().Select(message => message["content"]).Any(content => !IsAllowedContent(content))
+            ? "Invalid content: expected text, and images as base64 data: URLs. The seller does not fetch URLs or files."
+        : Array.Find(Samplers, name => body[name] is { } value && !IsNumber(value, isInteger: name is "seed" or "top_k")) is { } sampler
+            ? $"Invalid {sampler}: expected {(sampler is "seed" or "top_k" ? "an integer" : "a number")}."
+        : body["top_logprobs"] is { } top && !(top is JsonValue count && count.TryGetValue(out int wanted) && wanted is >= 0 and <= 20)
+            ? "Invalid top_logprobs: expected 0 to 20."
+        : GetObjects(body["tools"]).Concat(GetObjects(body["response_format"])).Any(schema => schema["$ref"].Text() is not (null or ['#', ..]))
+            ? "Invalid $ref: expected a reference that starts with #. The seller does not fetch schemas."
+        : null;
+
+    private static bool IsNumber(JsonNode node, bool isInteger) =>
+        node is JsonValue value && (isInteger ? value.TryGetValue(out long _) : value.TryGetValue(out double number) && float.IsFinite((float)number));
+
+    private static void Retain(JsonObject json, IEnumerable<string> names) =>
+        json.Select(field => field.Key).Except(names, StringComparer.Ordinal).ToList().ForEach(name => json.Remove(name));
+
+    /// <summary>Returns the objects of a JSON tree, at any depth.</summary>
+    private static IEnumerable<JsonObject> GetObjects(JsonNode? json) =>
+        json is JsonObject parent ? parent.SelectMany(field => GetObjects(field.Value)).Prepend(parent) : (json as JsonArray ?? []).SelectMany(GetObjects);
+
+    private static void CleanMessage(JsonObject message)
+    {
+        Retain(message, MessageFields);
+        if (message["role"].Text() == "developer")
+        {
+            message["role"] = "system";
+        }
+
+        foreach (var part in message["content"].Objects())
+        {
+            Retain(part, ["type", part["type"].Text()!]);
+        }
+
+        // An earlier call that the token limit cut off must not make the rest of the conversation fail.
+        foreach (var function in message["tool_calls"].Objects().Select(call => call["function"]).OfType<JsonObject>())
+        {
+            if (ParseArguments(function["arguments"].Text()) is null)
+            {
+                function["arguments"] = (function["arguments"] as JsonObject)?.ToJsonString() ?? "{}";
+            }
+        }
+    }
+
+    private static bool IsAllowedContent(JsonNode? content) =>
+        content is null || content.Text() is not null || (content is JsonArray parts && parts.All(IsAllowedPart));
 
     private static bool IsAllowedPart(JsonNode? part) =>
         part.At("type").Text() == "text" || (part.At("type").Text() == "image_url" && GetImage(part) is not null);
@@ -81,18 +122,8 @@ internal static class ChatBodies
     }
 
     // llama.cpp fails the whole request if a tool's schema has a pattern that is not anchored at both ends.
-    private static void RemoveOpenPatterns(JsonNode? schema)
-    {
-        if (schema is JsonObject keywords && keywords["pattern"].Text() is not (null or ['^', .., '$']))
-        {
-            keywords.Remove("pattern");
-        }
-
-        foreach (var child in (schema as JsonObject)?.Select(keyword => keyword.Value) ?? schema as JsonArray ?? [])
-        {
-            RemoveOpenPatterns(child);
-        }
-    }
+    private static void RemoveOpenPatterns(JsonNode? tools) =>
+        GetObjects(tools).Where(schema => schema["pattern"].Text() is not (null or ['^', .., '$'])).ToList().ForEach(schema => schema.Remove("pattern"));
 
     // Ollama's /v1 endpoint silently drops the start of a long prompt, and so does its context shift.
     private static JsonObject ToOllama(JsonObject chat, int maxTokens)
@@ -154,16 +185,15 @@ internal static class ChatBodies
             ]),
         };
 
-    // Ollama accepts only an object. An earlier call that the token limit cut off must not make the rest of the conversation fail.
-    private static JsonObject ParseArguments(string? arguments)
+    private static JsonObject? ParseArguments(string? arguments)
     {
         try
         {
-            return StrictJson.ParseNode(arguments ?? "{}") as JsonObject ?? [];
+            return StrictJson.ParseNode(arguments ?? "null") as JsonObject;
         }
         catch (JsonException)
         {
-            return [];
+            return null;
         }
     }
 }

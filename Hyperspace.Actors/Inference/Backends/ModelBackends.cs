@@ -15,9 +15,13 @@ internal static class ModelBackends
     public static IModelBackend Create(BackendAddress address, TimeProvider time) => new HttpModelBackend(address, time);
 
     /// <summary>Returns the model servers on this machine's default ports.</summary>
-    public static async Task<IReadOnlyList<BackendAddress>> DetectAsync(TimeProvider time, CancellationToken cancellationToken)
+    public static Task<IReadOnlyList<BackendAddress>> DetectAsync(TimeProvider time, CancellationToken cancellationToken) =>
+        DetectAsync(DefaultPorts, time, cancellationToken);
+
+    /// <summary>Returns the model servers on some loopback ports.</summary>
+    public static async Task<IReadOnlyList<BackendAddress>> DetectAsync(IEnumerable<int> ports, TimeProvider time, CancellationToken cancellationToken)
     {
-        var probes = DefaultPorts.Select(port => IdentifyAsync(new Uri($"http://127.0.0.1:{port}"), null, time, cancellationToken));
+        var probes = ports.Select(port => IdentifyAsync(new Uri($"http://127.0.0.1:{port}"), null, time, cancellationToken));
         return [.. (await Task.WhenAll(probes).ConfigureAwait(false)).Select(found => found.Value).OfType<BackendAddress>()];
     }
 
