@@ -67,7 +67,10 @@ public sealed class CircuitAllowance
         }
     }
 
-    /// <summary>Reserves a message for a new stream. Returns false if the circuit needs renewal, or cannot carry the message in either direction.</summary>
+    /// <summary>
+    /// Reserves the bytes of a new stream's message. Returns false if the circuit needs renewal, or if either direction has too little data allowance left
+    /// for the message.
+    /// </summary>
     internal bool TryAdmit(int bytes)
     {
         lock (_gate)
@@ -76,7 +79,7 @@ public sealed class CircuitAllowance
         }
     }
 
-    /// <summary>Counts an outgoing frame, and releases as many reserved bytes.</summary>
+    /// <summary>Counts an outgoing frame, and subtracts its size from the reserved bytes.</summary>
     internal void OnSent(int bytes)
     {
         lock (_gate)

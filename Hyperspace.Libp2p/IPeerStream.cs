@@ -24,8 +24,9 @@ public interface IPeerStream : IAsyncDisposable
     CancellationToken MoveRequested => CancellationToken.None;
 
     /// <summary>
-    /// Waits until the remote peer has accepted the protocol of a stream that was opened optimistically. Returns false if the stream's connection closes first,
-    /// or is silent while another connection responds. The data written so far may then have arrived or not. Counts as a read.
+    /// Waits until the remote peer accepts the protocol of an optimistically opened stream. Returns false if the stream's connection closes first, or is
+    /// unresponsive while another connection responds. It is then unknown whether the data written so far has arrived. This call counts as a read, so it
+    /// must not overlap with another read.
     /// </summary>
     /// <exception cref="StreamRejectedException">The remote peer rejected the stream.</exception>
     /// <exception cref="IOException">The remote peer did not respond in time.</exception>
@@ -33,7 +34,7 @@ public interface IPeerStream : IAsyncDisposable
 
     /// <summary>Enlarges the receive window within the connection's budget, so that a message can arrive without waiting for window updates.</summary>
     /// <param name="bytes">The size of the message.</param>
-    /// <param name="isSpeculative">Whether the size is only an upper bound, which gives it a lower priority.</param>
+    /// <param name="isSpeculative">Whether the size is only an upper bound. If so, the request has a lower priority for the connection's budget.</param>
     void ExpectBytes(int bytes, bool isSpeculative) { }
 
     /// <summary>Reads into the buffer and returns the number of bytes read, or 0 if the remote peer has closed its write side.</summary>
@@ -59,8 +60,8 @@ public interface IPeerStream : IAsyncDisposable
     }
 
     /// <summary>
-    /// Assigns the stream's uncounted and future bytes to an account, and protects the connection from trimming until the stream is disposed. With a null
-    /// account, the bytes are not counted, because the caller counts them.
+    /// Assigns the stream's traffic to an account, including any bytes not counted yet. Also protects the connection from trimming until the stream is
+    /// disposed. Pass a null account if the caller counts the bytes itself.
     /// </summary>
     void CountAs(TrafficAccount? account, TrafficKind kind) { }
 

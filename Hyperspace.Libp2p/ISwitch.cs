@@ -126,29 +126,38 @@ public interface ISwitch
     Task DisconnectAsync(PeerId peer);
 
     /// <summary>
-    /// Stores addresses that may have come from anywhere in the network, such as those in a gossiped record, for later dials. Their source counts as being at
-    /// the distance <see cref="NetworkScope"/>.
+    /// Stores addresses of unknown origin, such as those in a gossiped record, for later dials. The addresses are filtered as if their sender were at the
+    /// distance <see cref="NetworkScope"/>.
     /// </summary>
     void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses);
 
-    /// <summary>Stores the addresses that are usable at the distance of their source. The number of addresses per peer is bounded.</summary>
+    /// <summary>
+    /// Stores a peer's addresses, skipping those whose scope is narrower than the sender's distance. For example, a private address from a sender on the
+    /// internet is skipped. The number of addresses per peer is bounded.
+    /// </summary>
     /// <param name="peer">The peer that the addresses belong to.</param>
     /// <param name="addresses">The addresses.</param>
-    /// <param name="source">The distance of the peer that sent the addresses, or <see cref="AddressScope.Loopback"/> if the user supplied them.</param>
+    /// <param name="source">
+    /// The sender's distance (loopback, private or public), or <see cref="AddressScope.Loopback"/> if the user supplied the addresses.
+    /// </param>
     void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses, AddressScope source) => AddAddresses(peer, addresses);
 
     /// <summary>
-    /// The distance that a forwarded record may travel: that of the farthest direct connection so far, or public if a connected peer has a public address.
-    /// Before the first connection, it is public unless this peer listens only on loopback.
+    /// How far a forwarded record may travel: loopback, private or public. This is the distance of the farthest direct connection so far, or public if a
+    /// connected peer has a public address. Before the first connection, it is public unless this peer listens only on loopback.
     /// </summary>
     AddressScope NetworkScope => AddressScope.Loopback;
 
     /// <summary>
-    /// Returns the distance of the nearest connection to a peer. A peer that is relayed or not connected is <see cref="AddressScope.Public"/>.
+    /// Returns a peer's distance (loopback, private or public), based on its nearest connection. Returns <see cref="AddressScope.Public"/> if the peer is
+    /// relayed or not connected.
     /// </summary>
     AddressScope GetDistance(PeerId peer) => AddressScope.Loopback;
 
-    /// <summary>Returns whether an address may be exchanged with a peer at a distance: its transport is supported, and its scope covers the distance.</summary>
+    /// <summary>
+    /// Returns whether an address may be exchanged with a peer at the given distance. The address must have a supported transport and a scope at least as
+    /// wide as the distance.
+    /// </summary>
     bool IsUsable(Multiaddr address, AddressScope distance) => true;
 
     /// <summary>
@@ -178,15 +187,16 @@ public interface ISwitch
     TimeSpan? GetRoundTripTime(PeerId peer) => null;
 
     /// <summary>
-    /// Returns whether a peer has left a dial, a new stream or a ping unanswered for about four round trips, and nothing has arrived from it since. This is a
-    /// hint to try other peers first. While callers keep asking about a disconnected, unresponsive peer, it is dialed in the background with a backoff.
+    /// Returns whether a peer is unresponsive: a dial, new stream or ping has gone unanswered for about four round trips, and no data has arrived since.
+    /// Use this as a hint to try other peers first. As long as this method is called for a disconnected, unresponsive peer, that peer is redialed in the
+    /// background with backoff.
     /// </summary>
     bool IsUnresponsive(PeerId peer) => false;
 
     /// <summary>The byte counters and the budget for background traffic, or null if the switch counts nothing.</summary>
     TrafficMeter? Traffic => null;
 
-    /// <summary>Returns whether a peer is connected only recently and for no lasting purpose, so that its connection will probably be closed soon.</summary>
+    /// <summary>Returns whether a peer's connection will probably close soon, because it is new and no service needs it.</summary>
     bool IsTransient(PeerId peer) => false;
 
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>

@@ -75,7 +75,9 @@ public sealed class AutoNatClient : IAsyncDisposable
     /// </summary>
     public event Action<Reachability>? Changed;
 
-    /// <summary>The state of the IP version over which this peer is public. If there is none, the state of IPv4, or of IPv6 if IPv4 has no verdict.</summary>
+    /// <summary>
+    /// The overall reachability state. This is the IPv4 state, unless IPv4 has no verdict or only IPv6 is public. In those cases, it is the IPv6 state.
+    /// </summary>
     public ReachabilityState State =>
         (_ipv4.State, _ipv6.State) switch
         {

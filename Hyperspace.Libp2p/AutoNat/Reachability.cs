@@ -73,7 +73,9 @@ public sealed record ReachabilityState
     /// <param name="voter">The network of the server that responded.</param>
     /// <param name="reached">True for <see cref="DialBackStatus.Ok"/>, false for <see cref="DialBackStatus.DialError"/>. Other statuses are not votes.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="conclusive">Whether this peer saw the connection arrive. Such a vote needs no second one, but a majority still overrules it.</param>
+    /// <param name="conclusive">
+    /// Whether this peer saw the connection arrive. One such vote is enough for a verdict, but a majority can still overrule it.
+    /// </param>
     public ReachabilityState Observe(string voter, bool reached, DateTimeOffset now, bool conclusive = false)
     {
         (string, bool, DateTimeOffset)[] votes = [(voter, reached, now), .. Votes.Where(v => v.Voter != voter && now - v.At < MaxAge).Take(MaxVotes - 1)];

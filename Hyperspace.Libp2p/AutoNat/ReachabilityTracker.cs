@@ -46,14 +46,14 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
         }
     }
 
-    /// <summary>Discards the votes. A public peer stays public in the meantime, unless it has lost all of its confirmed addresses.</summary>
+    /// <summary>Discards the votes and starts a new round. A public verdict stays in effect during the round, unless no confirmed address remains.</summary>
     public void Restart(DateTimeOffset now)
     {
         State = Confirmed.Count > 0 ? State.WithoutVotes() : new ReachabilityState(options.RequiredVotes, options.MaxVoteAge);
         StartRound(now);
     }
 
-    /// <summary>Returns whether a host is outside this peer's own network. A neighbour's connection does not pass the router or firewall.</summary>
+    /// <summary>Returns whether a host is outside this peer's own network. Only connections from such hosts pass through the router or firewall.</summary>
     public bool IsOutside(IPAddress ip) =>
         options.PrivateNetwork || (PublicAddress.IsPublic(ip) && Candidates.All(own => GetPrefix(IpGroup.GetIpAddress(own)!, 6) != GetPrefix(ip, 6)));
 
@@ -106,7 +106,10 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
         }
     }
 
-    /// <summary>Counts an unanswered request as a failure until its result arrives. A slow server does not end the public status, however.</summary>
+    /// <summary>
+    /// Counts an unanswered request as a failed dial-back until its result arrives. Has no effect while this peer is public, so that a slow server cannot
+    /// change that verdict.
+    /// </summary>
     public void RecordDelay(int round, string voter, DateTimeOffset now)
     {
         if (State.Verdict != Reachability.Public)
@@ -117,7 +120,7 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
 
     /// <summary>Records a connection from a host that this peer has never contacted, which proves that the port is open.</summary>
     /// <param name="remote">The host's address.</param>
-    /// <param name="dialed">The address that the host reports to have dialed. A router may forward another port number.</param>
+    /// <param name="dialed">The address that the host reports having dialed. Its port may differ from the listen port because of port forwarding.</param>
     /// <param name="now">The current time.</param>
     public void RecordInbound(IPAddress remote, Multiaddr dialed, DateTimeOffset now)
     {

@@ -86,7 +86,8 @@ public static class GossipSubLimits
     public const int MaxQueuedControlBytes = 4 << 20;
 
     /// <summary>
-    /// The number of gossip peers from which a new connection gets no subscriptions until it has proven to last. Most lookups never need them.
+    /// The number of gossip peers at which gossip over new connections is postponed. Subscriptions are then sent only once a connection proves to be
+    /// long-lived, because most connections opened for lookups never need them.
     /// </summary>
     public const int MaxEagerPeers = 12;
 }

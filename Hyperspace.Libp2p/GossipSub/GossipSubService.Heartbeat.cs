@@ -10,7 +10,7 @@ public sealed partial class GossipSubService
     private long _heartbeats;
     private IReadOnlySet<PeerId> _taggedPeers = new HashSet<PeerId>();
 
-    /// <summary>Whether the last heartbeat found the cap on background traffic reached.</summary>
+    /// <summary>Whether forwarding is paused because the background traffic cap had been reached at the last heartbeat.</summary>
     internal bool IsForwardingPaused => _router.IsForwardingPaused;
 
     private void OnHeartbeat()
@@ -38,7 +38,9 @@ public sealed partial class GossipSubService
         }
     }
 
-    /// <summary>Makes the switch trim mesh peers late. They are not protected, because any stranger can join a mesh.</summary>
+    /// <summary>
+    /// Tags the mesh peers so that the switch prefers to keep their connections. They get no protection tag, because any stranger can join a mesh.
+    /// </summary>
     private void TagMeshPeers()
     {
         var meshes = _router.GetAllMeshPeers();

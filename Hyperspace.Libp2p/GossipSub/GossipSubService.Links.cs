@@ -36,7 +36,10 @@ public sealed partial class GossipSubService
         }
     }
 
-    /// <summary>Postpones gossip with a short-lived connection while there are enough other peers. The remote peer can still start it.</summary>
+    /// <summary>
+    /// Postpones gossip with a peer whose connection is probably short-lived, if there are enough other gossip peers. Returns whether gossip was postponed.
+    /// The remote peer can still start gossip.
+    /// </summary>
     private bool TryDefer(PeerId peer)
     {
         var isTransient = _network.IsTransient(peer);

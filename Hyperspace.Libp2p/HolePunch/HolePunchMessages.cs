@@ -48,7 +48,10 @@ internal static class HolePunchMessages
             : throw new HolePunchException($"Invalid DCUtR message: the type is {message.Type}; expected {(int)expected} ({expected}).");
     }
 
-    /// <summary>Returns the remote peer's endpoints that may be dialed. A relayed peer cannot prove that it is nearby, so only public ones qualify.</summary>
+    /// <summary>
+    /// Returns the remote peer's endpoints that may be dialed. Only public endpoints qualify, because a relayed peer cannot prove that it is on the local
+    /// network.
+    /// </summary>
     public static IReadOnlyList<IPEndPoint> SelectTargets(IReadOnlyList<IPEndPoint> remote, Func<IPAddress, bool> isPublic) =>
         [.. remote.Where(e => isPublic(e.Address)).Take(HolePunchLimits.MaxAddresses)];
 

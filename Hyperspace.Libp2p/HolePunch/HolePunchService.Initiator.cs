@@ -16,7 +16,9 @@ public sealed partial class HolePunchService
     // Behind a symmetric NAT, only a peer that accepts connections from any port is reachable. One attempt determines that.
     private bool IsSymmetric => _switch.ExternalAddresses is [{ Nat: NatType.Symmetric }];
 
-    /// <summary>Returns the delay after a number of failed rounds. It grows quickly, because routers remember a failed attempt for about two minutes.</summary>
+    /// <summary>
+    /// Returns the retry delay after a number of failed rounds. The delay grows quickly, because routers remember a failed attempt for about two minutes.
+    /// </summary>
     internal static TimeSpan GetRetryDelay(int failures, bool isSymmetric) =>
         isSymmetric && failures > 1
             ? HolePunchLimits.MaxRetryDelay

@@ -168,7 +168,10 @@ public sealed partial class HolePunchService : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns whether a target may be dialed now. The remote peer chooses the target, which may be a third party.</summary>
+    /// <summary>
+    /// Applies the per-host rate limit, and returns whether a target may be dialed now. The limit is needed because the remote peer chooses the target,
+    /// which may be a third party.
+    /// </summary>
     internal bool TryStartDial(IPEndPoint target)
     {
         lock (_gate)
@@ -235,7 +238,9 @@ public sealed partial class HolePunchService : IAsyncDisposable
     private void OnAddressesChanged() =>
         Interlocked.Exchange(ref _addressesChanged, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
-    /// <summary>Returns this peer's public endpoints. Waits briefly if there are none, because the relay's report may still be in flight.</summary>
+    /// <summary>
+    /// Returns this peer's public endpoints. Waits briefly if none is known, because the relay may not have reported this peer's observed address yet.
+    /// </summary>
     private async Task<IPEndPoint[]> GetOwnEndpointsAsync(CancellationToken cancellationToken)
     {
         var changed = Volatile.Read(ref _addressesChanged).Task;

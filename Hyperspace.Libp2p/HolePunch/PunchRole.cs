@@ -4,12 +4,13 @@ using Hyperspace.Libp2p.Transports;
 namespace Hyperspace.Libp2p.HolePunch;
 
 /// <summary>
-/// Decides the initiator's role on a connection that it dialed. The initiator is the server. But if the connection arrived at the remote peer's listener, that
-/// peer may act as a server too, and both would wait forever. The initiator therefore becomes the client if no protocol is proposed.
+/// Decides whether the hole punch initiator is the server or the client on a connection that it dialed. The initiator is normally the server. However, if
+/// the remote peer's listener accepted the connection, that peer may also act as a server, and both would wait forever. The initiator therefore becomes the
+/// client if the remote peer proposes no protocol.
 /// </summary>
 internal static class PunchRole
 {
-    /// <summary>The time to wait for a proposal. A client sends it as soon as the connection opens.</summary>
+    /// <summary>The time to wait for the remote peer to propose a protocol. A client sends its proposal as soon as the connection opens.</summary>
     public static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Waits for the remote peer's proposal. Returns a connection that replays the bytes that were read. Closes the connection on failure.</summary>

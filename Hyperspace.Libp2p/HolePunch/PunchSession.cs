@@ -4,8 +4,8 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Libp2p.HolePunch;
 
 /// <summary>
-/// Consecutive hole punch attempts with one peer. A dial continues until the session ends, not only until its attempt ends. A new socket would use a new
-/// sequence number, and Linux routers drop such packets while they remember the earlier SYN.
+/// A series of hole punch attempts with one peer. A dial stays open across attempts until the session ends. It is not restarted, because a new socket would
+/// use a new TCP sequence number, and Linux routers drop such packets while they still track the earlier SYN.
 /// </summary>
 internal sealed class PunchSession : IAsyncDisposable
 {

@@ -102,12 +102,14 @@ public static class KademliaLimits
     /// </summary>
     public const int MaxOffenders = 1024;
 
-    /// <summary>The interval between refreshes for a server whose closest peers have not changed, and for a client that knows enough servers.</summary>
+    /// <summary>The routing table refresh interval for a stable table: a server's closest peers have not changed, or a client knows enough servers.</summary>
     public static readonly TimeSpan SettledRefreshInterval = TimeSpan.FromHours(6);
 
-    /// <summary>The maximum interval between refreshes for a server whose closest peers change, and for a client that knows few servers.</summary>
+    /// <summary>
+    /// The maximum routing table refresh interval for an unstable table: a server's closest peers have changed, or a client knows too few servers.
+    /// </summary>
     public static readonly TimeSpan UnsettledRefreshInterval = TimeSpan.FromHours(1);
 
-    /// <summary>The number of closest peers that the lookup of a bucket refresh finds. Also the number of servers that are enough for a client.</summary>
+    /// <summary>The number of closest peers that a bucket refresh looks up. Also the number of servers that a client needs in its routing table.</summary>
     public const int RefreshPeers = 8;
 }

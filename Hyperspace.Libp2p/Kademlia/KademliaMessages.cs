@@ -98,8 +98,8 @@ internal static class KademliaMessages
     }
 
     /// <summary>
-    /// Orders a peer's addresses for a receiver that reads only the first <paramref name="max"/>. A laptop has many interface addresses, which would otherwise
-    /// displace the relay addresses, the only ones that work behind NAT.
+    /// Orders a peer's addresses for a receiver that reads only the first <paramref name="max"/>. Without this ordering, a machine's many interface
+    /// addresses could displace its relay addresses. Behind NAT, only the relay addresses work.
     /// </summary>
     public static IReadOnlyList<Multiaddr> Prioritize(IReadOnlyList<Multiaddr> addresses, int max) =>
         addresses.Count <= max ? addresses : [.. AddressRanking.Diversify(addresses)];

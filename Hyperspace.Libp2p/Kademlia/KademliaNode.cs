@@ -158,7 +158,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         CancellationToken cancellationToken
     ) => LookupAsync(key, request, _limits, isValid, onReply, cancellationToken);
 
-    /// <summary>Adds the servers near a key to the routing table, with a narrow lookup on one path that costs about a quarter of a full one.</summary>
+    /// <summary>Adds the servers near a key to the routing table. Uses a reduced, single-path lookup that costs about a quarter of a full lookup.</summary>
     public Task ExploreAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken)
     {
         var narrow = _limits with { K = Math.Min(_limits.K, KademliaLimits.RefreshPeers), Alpha = Math.Min(_limits.Alpha, 3), DisjointPaths = 1 };
@@ -214,7 +214,10 @@ internal sealed class KademliaNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns how long a lookup continues after a peer's useful response: at least the three round trips of a request to a new peer.</summary>
+    /// <summary>
+    /// Returns how long a lookup continues after a peer's useful response. The period is at least three round trips, which is the duration of a request to
+    /// a new peer.
+    /// </summary>
     public TimeSpan GetGracePeriod(PeerId responder) =>
         _switch.GetRoundTripTime(responder) * 3 is { } needed && needed > _options.ResultGracePeriod ? needed : _options.ResultGracePeriod;
 
@@ -296,7 +299,10 @@ internal sealed class KademliaNode : IAsyncDisposable
         await _messenger.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Sends a request, but does not wait for a peer that the switch reports as unresponsive. The request then ends with its lookup.</summary>
+    /// <summary>
+    /// Sends a request and waits for the response. Returns null as soon as the switch reports the peer as unresponsive. A request that was already sent
+    /// then stays in flight until its lookup ends.
+    /// </summary>
     private async Task<Message?> RequestWhileResponsiveAsync(PeerId peer, Message message, CancellationToken cancellationToken)
     {
         Task<Message?>? request = null;

@@ -60,7 +60,10 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.QueryTimeout"/>
     public TimeSpan QueryTimeout { get; init; } = KademliaLimits.QueryTimeout;
 
-    /// <summary>How long a query for a value or a peer's addresses keeps looking for a better result after the first, and at least three round trips.</summary>
+    /// <summary>
+    /// How long a query for a value or a peer's addresses keeps looking for a better result after the first result. On slow links, the period is extended
+    /// to three round trips.
+    /// </summary>
     public TimeSpan ResultGracePeriod { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The number of peers that must return a value before a search for that value can end early.</summary>

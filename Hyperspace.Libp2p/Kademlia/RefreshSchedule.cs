@@ -1,8 +1,9 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Decides when a routing table is refreshed. A server starts with a short delay, because peers that joined together may have missed each other, and doubles
-/// it. A client's own lookups keep its table fresh. This type does no I/O and is not thread-safe.
+/// Decides when a routing table is refreshed. A server's first refresh comes after a short delay, because peers that joined together may have missed each
+/// other. The delay then doubles with each refresh. A client uses no short delay, because its own lookups keep its table fresh. This type does no I/O and
+/// is not thread-safe.
 /// </summary>
 /// <param name="firstDelay">The delay before a server's first refresh.</param>
 /// <param name="now">The current time.</param>
@@ -31,6 +32,6 @@ internal sealed class RefreshSchedule(TimeSpan firstDelay, DateTimeOffset now)
     public void OnRefreshed(DateTimeOffset now) =>
         (_refreshedAt, _delay, IsFirst) = (now, _delay < KademliaLimits.SettledRefreshInterval ? 2 * _delay : _delay, false);
 
-    /// <summary>Returns to the first delay, because this peer has joined the DHT again.</summary>
+    /// <summary>Resets the refresh delay to its initial value. Called when this peer rejoins the DHT.</summary>
     public void Restart(DateTimeOffset now) => (_refreshedAt, _delay, IsFirst) = (now, _firstDelay, true);
 }

@@ -31,7 +31,7 @@ internal sealed class MdnsDialHistory(int maxEntries)
         return true;
     }
 
-    /// <summary>Resets the backoff if the connection has lasted. A peer that closes each connection soon stays in backoff.</summary>
+    /// <summary>Resets the backoff if the connection has stayed open long enough. A peer that closes every connection quickly stays in backoff.</summary>
     public void OnConnected(MdnsDiscoveredPeer found, DateTimeOffset now)
     {
         var key = GetKey(found);

@@ -11,8 +11,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.MulticastDns;
 
 /// <summary>
-/// Discovers peers on the local network with multicast DNS over IPv4 and IPv6 (libp2p/specs discovery/mdns). Advertises the local peer's addresses, dials the
-/// discovered peers, and follows interfaces as they come and go. Packets are untrusted, so a discovered peer is accepted only after the secure handshake.
+/// Discovers peers on the local network with multicast DNS over IPv4 and IPv6 (libp2p/specs discovery/mdns). Advertises the local peer's addresses, dials
+/// the discovered peers, and tracks added and removed network interfaces. Packets are untrusted, so a discovered peer is accepted only after the secure
+/// handshake.
 /// </summary>
 public sealed class MdnsDiscovery : IAsyncDisposable
 {

@@ -51,7 +51,10 @@ internal sealed record MdnsInterface(string Name, int Index, AddressFamily Famil
     public bool IsOnLink(IPAddress ip) =>
         Addresses.Any(a => a.PrefixLength > 0 && new IPNetwork(a.Ip, Math.Min(a.PrefixLength, LinkPrefixLength)).Contains(ip));
 
-    /// <summary>Returns whether an advertised address may be dialed. A packet must not direct dials to a distant host or to this machine's loopback.</summary>
+    /// <summary>
+    /// Returns whether an advertised address may be dialed. This check prevents another host from making this peer dial a host on the internet or this
+    /// machine's loopback address.
+    /// </summary>
     /// <param name="ip">The advertised address.</param>
     /// <param name="source">The sender of the packet.</param>
     public bool Accepts(IPAddress ip, IPAddress source) =>

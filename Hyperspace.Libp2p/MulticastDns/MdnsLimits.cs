@@ -17,7 +17,7 @@ public static class MdnsLimits
     /// <summary>The maximum number of concurrent dials to discovered peers.</summary>
     public const int MaxDials = 4;
 
-    /// <summary>The maximum number of dials for an unchanged advertisement that do not result in a lasting connection.</summary>
+    /// <summary>The maximum number of times that an unchanged advertisement is dialed without producing a long-lived connection.</summary>
     public const int MaxDialAttempts = 10;
 
     /// <summary>The maximum number of interfaces. An interface with IPv4 and IPv6 counts twice.</summary>

@@ -16,7 +16,8 @@ public sealed record MdnsOptions
     public string? RequiredProtocol { get; init; }
 
     /// <summary>
-    /// The maximum interval between queries. A peer that starts or changes its network queries at once, so periodic queries only repair losses.
+    /// The maximum interval between queries. A peer queries immediately when it starts or changes networks, so periodic queries only make up for lost
+    /// packets.
     /// </summary>
     public TimeSpan QueryInterval { get; init; } = TimeSpan.FromMinutes(10);
 

@@ -28,7 +28,10 @@ internal sealed class MdnsQuerySchedule(TimeSpan maxInterval)
         return true;
     }
 
-    /// <summary>Restarts the schedule soon, a limited number of times. A new IPv6 address is unusable during duplicate address detection.</summary>
+    /// <summary>
+    /// Schedules an early retry after a failed send, up to a limited number of times. A send can fail because a new IPv6 address is unusable during
+    /// duplicate address detection.
+    /// </summary>
     public void OnSendFailed(DateTimeOffset now)
     {
         if (_sendRetries < MaxSendRetries)

@@ -11,7 +11,7 @@ public static class AddressRanking
     }
 
     /// <summary>
-    /// Orders addresses so that each prefix of the result covers as many routes as possible. The first address of each route (public, each relay, private)
+    /// Orders addresses so that a truncated list still covers as many routes (public, each relay, private) as possible. The first address of every route
     /// comes before the second address of any route. Loopback addresses come last.
     /// </summary>
     public static IEnumerable<Multiaddr> Diversify(IEnumerable<Multiaddr> addresses) =>

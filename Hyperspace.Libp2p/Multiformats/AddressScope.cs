@@ -3,8 +3,8 @@ using System.Net;
 namespace Hyperspace.Libp2p.Multiformats;
 
 /// <summary>
-/// The extent within which an address is meaningful, or the distance of a peer, from nearest to farthest. Two peers exchange only the addresses whose scope is
-/// at least their distance.
+/// A network range, ordered from narrowest to widest. It describes both where an address is valid (its scope) and how far away a peer is (its distance).
+/// Two peers exchange an address only if its scope is at least as wide as the distance between them.
 /// </summary>
 public enum AddressScope
 {
@@ -49,7 +49,7 @@ public static class AddressScopes
             : AddressScope.Public;
     }
 
-    /// <summary>Returns the addresses that are meaningful to a peer at the given distance.</summary>
+    /// <summary>Returns the addresses whose scope is wide enough for a peer at the given distance.</summary>
     public static IEnumerable<Multiaddr> VisibleFrom(this IEnumerable<Multiaddr> addresses, AddressScope distance) =>
         addresses.Where(address => address.GetScope() >= distance);
 }

@@ -51,7 +51,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     /// <summary>Whether the address goes through a relay.</summary>
     public bool IsRelayed => Components.Any(c => c.Protocol == "p2p-circuit");
 
-    /// <summary>Whether the address is longer than any real one, so that appending peer ids could exceed <see cref="MaxLength"/>.</summary>
+    /// <summary>Whether the address is unrealistically long. Appending peer ids to such an address could exceed <see cref="MaxLength"/>.</summary>
     internal bool IsOversized => _bytes.Length > MaxLength / 2;
 
     /// <summary>Returns the value of the last component with the given protocol, or null if there is none.</summary>
@@ -135,7 +135,8 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         FromBytesIfSupported(bytes, out var code) ?? throw new FormatException($"Unsupported multiaddr protocol code {code}.");
 
     /// <summary>
-    /// Parses like <see cref="FromBytes"/>, but returns null for an unsupported protocol, which about half of the addresses in the IPFS DHT have.
+    /// Parses like <see cref="FromBytes"/>, but returns null if the address contains an unsupported protocol. About half of the addresses in the IPFS DHT
+    /// do.
     /// </summary>
     internal static Multiaddr? FromBytesIfSupported(ReadOnlySpan<byte> bytes, out ulong code)
     {

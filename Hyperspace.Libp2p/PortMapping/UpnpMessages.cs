@@ -36,7 +36,9 @@ internal static class UpnpMessages
         "urn:schemas-upnp-org:service:WANPPPConnection:1",
     ];
 
-    /// <summary>Creates the SSDP search. It has the multicast form although it is sent to the router, because UPnP 1.0 defines no other form.</summary>
+    /// <summary>
+    /// Creates the SSDP search request. The request is sent directly to the router but uses the multicast format, because UPnP 1.0 defines no other format.
+    /// </summary>
     public static byte[] CreateSearch() =>
         Encoding.ASCII.GetBytes(
             "M-SEARCH * HTTP/1.1\r\nHOST: 239.255.255.250:1900\r\nMAN: \"ssdp:discover\"\r\nMX: 1\r\n"
@@ -108,7 +110,7 @@ internal static class UpnpMessages
         CreateRequest(service, "DeletePortMapping", ("RemoteHost", ""), ("ExternalPort", externalPort), ("Protocol", "TCP"));
 
     /// <summary>Parses a SOAP response or fault.</summary>
-    /// <exception cref="PortMappingException">The body is neither, or has a DTD.</exception>
+    /// <exception cref="PortMappingException">The body is not a SOAP response or fault, or has a DTD.</exception>
     public static SoapResponse ParseResponse(ReadOnlySpan<byte> xml)
     {
         var elements = ReadElements(xml);

@@ -4,8 +4,9 @@ using System.Net.Sockets;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Tracks the bytes that a relay forwards for strangers per UTC day, and paces them. A circuit is charged to the network of the peer that opened it, so
-/// nobody can spend the share of a peer by dialing it, and new peer ids gain nothing. The caller supplies the time. This type is not thread-safe.
+/// Tracks and throttles the bytes that a relay forwards for strangers per UTC day. A circuit is charged to the network of the peer that opened it. An
+/// attacker therefore cannot use up another peer's share by dialing that peer, or get a larger share by creating peer ids. The caller supplies the time.
+/// This type is not thread-safe.
 /// </summary>
 /// <param name="bytesPerDay">The daily budget, in bytes.</param>
 internal sealed class RelayBudget(long bytesPerDay)
@@ -20,11 +21,16 @@ internal sealed class RelayBudget(long bytesPerDay)
 
     private long Share => bytesPerDay / RelayServiceLimits.BudgetShares;
 
-    /// <summary>Returns whether a new circuit may run without a limit. The last tenth is retained, so that open circuits can finish their transfers.</summary>
+    /// <summary>
+    /// Returns whether a new circuit may run without a limit. The last 10% of the budget and of each network's share is reserved, so that open circuits can
+    /// finish their transfers.
+    /// </summary>
     public bool CanOpen(IPAddress source, DateTimeOffset now) =>
         Find(source, now) is { } account && account.Spent < Share - (Share / 10) && _total.Spent < bytesPerDay - (bytesPerDay / 10);
 
-    /// <summary>Charges bytes. Returns how long to wait before forwarding them, or null if they exceed the budget or the source's share.</summary>
+    /// <summary>
+    /// Charges bytes to the budget. Returns how long to wait before forwarding them, or null if they exceed the budget or the source's share.
+    /// </summary>
     public TimeSpan? Charge(IPAddress source, int bytes, DateTimeOffset now)
     {
         if (Find(source, now) is not { } account || account.Spent + bytes > Share || _total.Spent + bytes > bytesPerDay)

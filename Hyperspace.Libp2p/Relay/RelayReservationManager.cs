@@ -69,7 +69,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
         }
     }
 
-    /// <summary>Sets the reachability. A peer that is public over IPv4 needs no relay. A peer that is public only over IPv6 needs one.</summary>
+    /// <summary>Sets this peer's reachability. A peer needs a relay unless it is public over IPv4. Being public only over IPv6 is not enough.</summary>
     public void SetPublic(bool ipv4, bool ipv6)
     {
         Volatile.Write(

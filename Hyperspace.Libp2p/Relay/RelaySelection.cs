@@ -46,9 +46,10 @@ internal sealed record RelayCandidate(PeerId Relay, RelayRank Rank, RelayState S
 internal static class RelaySelection
 {
     /// <summary>
-    /// Returns every configured relay, and further relays in order of rank until <paramref name="wanted"/> are selected and one of them has an IPv4 address.
-    /// Within a rank, an existing reservation wins, and then the order of <paramref name="candidates"/>. Relays on the same host fail together, so only one
-    /// of them is selected. Any stranger can claim <see cref="RelayRank.Preferred"/> and then forward nothing, so only one such relay precedes the others.
+    /// Selects the relays at which to hold reservations. Every configured relay is selected. Further relays are added in order of rank until there are
+    /// <paramref name="wanted"/> relays and one of them has an IPv4 address. Within a rank, relays with an existing reservation come first, and ties follow
+    /// the order of <paramref name="candidates"/>. Only one relay per host is selected, because relays on the same host fail together. Only one
+    /// <see cref="RelayRank.Preferred"/> relay is placed ahead of lower-ranked relays, because any stranger can claim that rank and then forward nothing.
     /// </summary>
     public static IReadOnlyList<PeerId> Select(IEnumerable<RelayCandidate> candidates, int wanted)
     {

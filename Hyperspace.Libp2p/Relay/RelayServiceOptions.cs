@@ -18,7 +18,9 @@ public sealed record RelayServiceOptions
     /// <inheritdoc cref="RelayServiceLimits.MaxCircuitsPerPeer"/>
     public int MaxCircuitsPerPeer { get; init; } = RelayServiceLimits.MaxCircuitsPerPeer;
 
-    /// <summary>The duration and data limits of each circuit that involves no member and is not covered by <see cref="DailyBudget"/>.</summary>
+    /// <summary>
+    /// The duration and data limits of a circuit. They do not apply to circuits from or to a member, or to circuits covered by <see cref="DailyBudget"/>.
+    /// </summary>
     public RelayLimit CircuitLimit { get; init; } = new(RelayServiceLimits.MaxCircuitDuration, RelayServiceLimits.MaxCircuitBytes);
 
     /// <summary>The number of bytes per day that are forwarded for strangers over circuits without limits (default: 0).</summary>

@@ -21,9 +21,11 @@ internal sealed class DialCandidates
     /// <summary>The number of tracked providers.</summary>
     public int Count => _candidates.Count;
 
-    /// <summary>Queues a provider unless it is in backoff. An address that was not tried ends the backoff after a failed dial.</summary>
+    /// <summary>
+    /// Queues a provider for dialing unless it is in backoff. A provider that has a new address is queued despite the backoff from a failed dial.
+    /// </summary>
     /// <param name="provider">The provider.</param>
-    /// <param name="isWanted">Whether a topic names this peer. Such a peer has priority over strangers.</param>
+    /// <param name="isWanted">Whether a topic lists the provider as a peer to look for. Such a provider has priority over strangers.</param>
     /// <param name="now">The current time.</param>
     public void Offer(PeerAddresses provider, bool isWanted, DateTimeOffset now)
     {

@@ -11,7 +11,10 @@ internal sealed record ConnectedServer(PeerId Peer, bool IsProtected, bool IsRel
 /// <summary>Selects the infrastructure connections to close.</summary>
 internal static class IdleServers
 {
-    /// <summary>Returns the idle servers beyond the few that stay connected. Protected servers stay first, then relays, then the oldest connections.</summary>
+    /// <summary>
+    /// Returns the idle, unprotected servers to disconnect. A few servers always stay connected, chosen in this order: protected servers, relays, then the
+    /// oldest connections.
+    /// </summary>
     public static IEnumerable<PeerId> Select(IEnumerable<ConnectedServer> servers) =>
         servers
             .OrderByDescending(server => (server.IsProtected, server.IsRelay, server.Age))

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Rendezvous;
 
 /// <summary>
-/// A client of the public IPFS DHT. Unlike <see cref="KademliaService"/>, it sends nothing by itself and never refreshes its routing table. It caches the
-/// servers closest to each key, so that a repeated lookup costs a few requests instead of a walk through the DHT. This type is thread-safe.
+/// A client of the public IPFS DHT. Unlike <see cref="KademliaService"/>, it sends no background requests and never refreshes its routing table. It caches
+/// the servers closest to each key, so that a repeated lookup costs a few requests instead of a walk through the DHT. This type is thread-safe.
 /// </summary>
 internal sealed class PublicDhtClient : IAsyncDisposable
 {
@@ -124,7 +124,9 @@ internal sealed class PublicDhtClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads the providers of a key that have addresses. Returns the largest number of them in a response.</summary>
+    /// <summary>
+    /// Looks up the providers of a key, skipping those without addresses. Returns the largest number of providers found in a single response.
+    /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="wanted">The providers to return, or null for a random sample.</param>
     /// <param name="onFound">Receives the providers of each response. Called concurrently.</param>

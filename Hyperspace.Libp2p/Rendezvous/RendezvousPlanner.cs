@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Rendezvous;
 
-/// <summary>The state of the switch on which the planner decides.</summary>
+/// <summary>A snapshot of the switch's state, used as input to the planner.</summary>
 /// <param name="Servers">The number of DHT servers with an outbound connection.</param>
 /// <param name="Neighbors">The connected peers that reported the neighbor protocol, including those on a limited relay connection.</param>
 /// <param name="DialedNeighbors">The number of neighbors outside the LAN with an outbound connection.</param>
@@ -52,7 +52,7 @@ internal sealed class RendezvousPlanner(Func<double> random)
     /// <summary>Whether any topic is announced.</summary>
     public bool Announces => _topics.Values.Any(state => state.Topic.IsAnnounced);
 
-    /// <summary>Replaces the topics. Earlier topics have priority. A topic that stays keeps its schedule unless it gained a peer.</summary>
+    /// <summary>Replaces the topics. Earlier topics have priority. An existing topic keeps its schedule, unless it now lists an additional peer.</summary>
     public void SetTopics(IEnumerable<RendezvousTopic> topics, DateTimeOffset now)
     {
         var old = _topics.ToDictionary();
@@ -139,7 +139,7 @@ internal sealed class RendezvousPlanner(Func<double> random)
         }
     }
 
-    /// <summary>Records the end of a job, with the result that the job's type describes.</summary>
+    /// <summary>Records that a job has ended. The meaning of the result is documented on each job type.</summary>
     public void Complete(RendezvousJob job, int result, DateTimeOffset now)
     {
         switch (job)

@@ -68,7 +68,9 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
     /// <summary>Replaces the topics. Earlier topics have priority.</summary>
     public void SetTopics(IReadOnlyList<RendezvousTopic> topics) => UpdateTopics(() => _topics = topics);
 
-    /// <summary>Looks for a peer under a topic's secret until it is a neighbor. Returns false if the DHT is unreachable.</summary>
+    /// <summary>
+    /// Looks up a peer in the topic with the given secret until that peer is connected as a neighbor. Returns false if the DHT is unreachable.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled, or the service stopped.</exception>
     public async Task<bool> FindAsync(PeerId peer, ReadOnlyMemory<byte> secret, CancellationToken cancellationToken)
     {

@@ -35,7 +35,9 @@ internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
         End(now, delay);
     }
 
-    /// <summary>Discards the backoff. Frequent restarts only shorten the delay to a minute, because a remote peer can cause them by reconnecting.</summary>
+    /// <summary>
+    /// Resets the backoff. If restarts are frequent, the delay is only reduced to one minute, because a remote peer can trigger restarts by reconnecting.
+    /// </summary>
     public void Restart(DateTimeOffset now)
     {
         if ((now - _windowStart).Duration() >= RestartWindow)

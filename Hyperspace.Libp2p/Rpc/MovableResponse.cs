@@ -3,7 +3,10 @@ using System.Security.Cryptography;
 
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>The calls that have left a limited circuit and wait for their caller's next stream. Each entry belongs to an admitted call.</summary>
+/// <summary>
+/// Tracks the inbound calls that have moved off a limited circuit and are waiting for the caller to resume them on a new stream. Only admitted calls have
+/// an entry.
+/// </summary>
 internal sealed class MovingCalls
 {
     private readonly ConcurrentDictionary<(PeerId Caller, ulong Token), TaskCompletionSource<ResponseLeg>> _waiting = new();
@@ -34,7 +37,7 @@ internal sealed class MovingCalls
     }
 
     /// <summary>Hands a stream to a waiting call. The task completes when the call no longer uses the stream.</summary>
-    /// <exception cref="RpcException">No call of this caller waits for the token.</exception>
+    /// <exception cref="RpcException">The caller has no waiting call with this token.</exception>
     public Task ResumeAsync(IPeerStream stream, ulong token)
     {
         var leg = new ResponseLeg(stream);
@@ -44,12 +47,12 @@ internal sealed class MovingCalls
     }
 }
 
-/// <summary>One of the streams that carry a response in turn.</summary>
+/// <summary>One of the successive streams that carry a response.</summary>
 internal sealed class ResponseLeg(IPeerStream stream)
 {
     public IPeerStream Stream { get; } = stream;
 
-    /// <summary>Completes when the stream is no longer used, with the next leg, or with null if the call has ended.</summary>
+    /// <summary>Completes when the call stops using this stream. The result is the next stream, or null if the call has ended.</summary>
     public TaskCompletionSource<ResponseLeg?> Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
@@ -97,7 +100,9 @@ internal sealed class MovableResponse : IPeerStream
         }
     }
 
-    /// <summary>Reads from each stream in turn, which reveals that the caller has reset the call or disconnected.</summary>
+    /// <summary>
+    /// Reads from the call's current stream, following the call when it moves. The read detects that the caller has reset the call or disconnected.
+    /// </summary>
     public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         for (var leg = _leg; leg is not null; leg = await leg.Released.Task.WaitAsync(cancellationToken).ConfigureAwait(false))

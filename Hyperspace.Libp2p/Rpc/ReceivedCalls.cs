@@ -11,7 +11,10 @@ internal sealed class ReceivedCalls(int capacity, TimeProvider time)
     private readonly Queue<((PeerId Caller, ulong Id) Call, long At)> _byAge = new();
     private long? _newestForgotten;
 
-    /// <summary>Records a call. Returns false if it has arrived before, or is a repeat whose first copy may have been forgotten.</summary>
+    /// <summary>
+    /// Records a call. Returns false if the call was already received. Also returns false for a retry if the id of its first attempt may already have been
+    /// evicted.
+    /// </summary>
     /// <param name="caller">The calling peer.</param>
     /// <param name="id">The call id.</param>
     /// <param name="repeatedAfter">The time since the caller sent the first copy, or zero for the first copy.</param>

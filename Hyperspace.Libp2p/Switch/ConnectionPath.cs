@@ -26,7 +26,9 @@ public sealed record ConnectionPath(PathKind Kind, PeerId? Relay = null, bool Is
     /// <summary>Classifies a connection by its remote address.</summary>
     /// <param name="remote">The remote address.</param>
     /// <param name="isLimited">Whether a relay limits the connection.</param>
-    /// <param name="local">This machine's IP addresses. An IPv6 LAN uses public addresses, so only the shared /64 prefix identifies it.</param>
+    /// <param name="local">
+    /// This machine's IP addresses. An IPv6 LAN uses public addresses, so a host on it is recognized only by sharing a /64 prefix with this machine.
+    /// </param>
     public static ConnectionPath Classify(Multiaddr remote, bool isLimited, IEnumerable<IPAddress> local)
     {
         ArgumentNullException.ThrowIfNull(remote);

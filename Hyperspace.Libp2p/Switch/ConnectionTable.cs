@@ -139,9 +139,10 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
     public PeerConnection? SelectBest(PeerId peer, bool allowLimited = false) => SelectBest(peer, allowLimited ? static _ => true : static c => !c.Limited);
 
     /// <summary>
-    /// Returns the best usable connection to a peer that matches the filter. A connection that answers pings comes first, then the one with the better
-    /// <see cref="PeerConnection.Rank"/>. Among limited circuits, the newest has the most data and time left. Among other connections, the oldest is preferred,
-    /// unless a ping is still unanswered. In that case, some of them may be dead, and the connection that most recently received data is preferred.
+    /// Returns the best usable connection to a peer that matches the filter. Connections that answer pings are preferred, then those with the better
+    /// <see cref="PeerConnection.Rank"/>. Among limited circuits, the newest is preferred, because it has the most data and time left. Among other
+    /// connections, the oldest is preferred. However, while a ping is unanswered, some connections may be dead, so the one that most recently received data
+    /// is preferred.
     /// </summary>
     public PeerConnection? SelectBest(PeerId peer, Predicate<PeerConnection> filter)
     {

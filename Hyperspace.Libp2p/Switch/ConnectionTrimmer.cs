@@ -40,9 +40,10 @@ internal static class ConnectionTrimmer
             ];
 
     /// <summary>
-    /// Selects the connections that a client closes. Idle connections without a value are closed down to <see cref="SwitchLimits.ClientLowWater"/>, and other
-    /// unprotected connections down to <see cref="SwitchLimits.ClientHighWater"/>. Among connections of equal value, the newest is closed first. Connections in
-    /// their grace period are not counted, so the short connections of a lookup never displace a lasting neighbor.
+    /// Selects the connections to close under the client limits. Idle connections with no tag value are closed until
+    /// <see cref="SwitchLimits.ClientLowWater"/> connections remain. Other unprotected connections are closed until
+    /// <see cref="SwitchLimits.ClientHighWater"/> remain. Among connections of equal value, the newest is closed first. Connections in their grace period
+    /// are not counted, so a lookup's short-lived connections never displace a long-lived neighbor.
     /// </summary>
     public static IReadOnlyList<T> SelectForClient<T>(IEnumerable<TrimCandidate<T>> connections, TimeSpan grace)
     {

@@ -7,7 +7,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// </summary>
 /// <typeparam name="T">The connection type.</typeparam>
 /// <param name="checksUntilTimeout">The number of consecutive checks without a response on any connection after which all connections count as dead.</param>
-/// <param name="grace">The time that is added to every limit, because the path is slow.</param>
+/// <param name="grace">The extra time added to every limit to allow for a slow path.</param>
 internal sealed class DeadConnectionDetector<T>(int checksUntilTimeout = int.MaxValue, TimeSpan grace = default)
     where T : notnull
 {

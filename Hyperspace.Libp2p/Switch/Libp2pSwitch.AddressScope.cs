@@ -60,7 +60,10 @@ public sealed partial class Libp2pSwitch
         return [.. ListenAddresses.Where(a => a.GetScope() >= distance || (a.IsRelayed && a.GetScope() >= relayScope))];
     }
 
-    /// <summary>Trusts the host name of an address that is dialed explicitly, unless the caller only took the address from the peer store.</summary>
+    /// <summary>
+    /// Trusts the host name of an explicitly dialed address. The name is not trusted if the address is already in the peer store, because the caller may
+    /// have taken it from there.
+    /// </summary>
     private void TrustIfSupplied(Multiaddr address, PeerId? peer)
     {
         if (peer is null || _store.Find(peer)?.Addresses.Contains(address) != true)

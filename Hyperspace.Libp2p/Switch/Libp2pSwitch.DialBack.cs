@@ -31,7 +31,7 @@ public sealed partial class Libp2pSwitch
     /// </summary>
     internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce(ConfirmedSource, addresses);
 
-    /// <summary>Returns the listen addresses without those that are announced only because AutoNAT confirmed them.</summary>
+    /// <summary>Returns the listen addresses, excluding those that are announced only because AutoNAT confirmed them.</summary>
     internal IReadOnlyList<Multiaddr> GetAddressesToConfirm()
     {
         lock (_gate)

@@ -40,7 +40,10 @@ public sealed partial class Libp2pSwitch
         return connection.RemotePeer;
     }
 
-    /// <summary>Dials an address without <c>/p2p</c>, unless a direct connection to the peer exists. No relayed connection prevents the dial.</summary>
+    /// <summary>
+    /// Returns the existing direct connection to a peer, or dials the given address (without <c>/p2p</c>). The address is dialed even if a relayed
+    /// connection exists.
+    /// </summary>
     /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
     internal Task<PeerConnection> DialDirectAsync(Multiaddr address, PeerId peer, CancellationToken cancellationToken) =>
         FindDirectConnection(peer) is { } existing

@@ -50,7 +50,9 @@ public sealed partial class Libp2pSwitch
             : throw new HostNotFoundException($"Cannot resolve {address}: _dnsaddr.{name} has no matching TXT record with a TCP or WebSocket address.");
     }
 
-    /// <summary>Connects to the expected peer of a name. Without an expected peer, connects to the first of the name's peers that responds.</summary>
+    /// <summary>
+    /// Resolves a <c>/dnsaddr</c> name and connects to the expected peer. If no peer is expected, connects to the first listed peer that responds.
+    /// </summary>
     private async Task<PeerConnection> ConnectDnsAddrAsync(Multiaddr name, PeerId? expected)
     {
         try

@@ -7,7 +7,10 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>The operations that hole punching needs from the switch.</content>
 public sealed partial class Libp2pSwitch
 {
-    /// <summary>Returns the peer that acts as the server on a punched connection from an address, or null if no such connection is expected.</summary>
+    /// <summary>
+    /// A function that identifies hole-punched connections. Given a remote address, it returns the peer that will act as the server, or null if no such
+    /// connection is expected.
+    /// </summary>
     internal Func<Multiaddr, PeerId?>? FindPunchServer { get; set; }
 
     /// <inheritdoc cref="SwitchOptions.IsPublic"/>

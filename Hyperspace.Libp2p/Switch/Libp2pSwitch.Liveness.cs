@@ -30,8 +30,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Returns whether a connected peer announced in the handshake that it accepts optimistic streams. Only this library does, which is known a round trip
-    /// before Identify completes.
+    /// Returns whether a connected peer announced in the handshake that it accepts optimistic streams. Only this library announces that, so the result
+    /// identifies such a peer one round trip before Identify completes.
     /// </summary>
     public bool AcceptsEarlyData(PeerId peer) => _connections.SelectBest(peer, allowLimited: true)?.AcceptsEarlyData == true;
 

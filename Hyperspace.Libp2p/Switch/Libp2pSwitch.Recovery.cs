@@ -26,7 +26,10 @@ public sealed partial class Libp2pSwitch
 
     private bool IsNeighbor(PeerId peer) => _options.NeighborProtocol is { } protocol && _store.Find(peer)?.Protocols.Contains(protocol) == true;
 
-    /// <summary>Starts the periodic check with the first connection that needs it, so that a peer with only loopback connections has no such timer.</summary>
+    /// <summary>
+    /// Starts the periodic connection check if the given connection is the first to need it. A peer that has only loopback connections never starts the
+    /// timer.
+    /// </summary>
     private void WatchPath(PeerConnection connection)
     {
         if (_options.NeighborProtocol is null || (connection.IsLoopback && !connection.IsRelayed))
@@ -85,8 +88,9 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Pings the sentinels: the relays that this peer listens at, or else one host on the internet. All connections pass the same router, so these few
-    /// connections reveal a change for all of them. The pings are frequent only during and shortly after a call.
+    /// Pings the sentinel peers to detect a network change. The sentinels are the relays that this peer listens at or, if there are none, one host on the
+    /// internet. These few connections are enough, because all connections pass through the same router. The pings are frequent only during and shortly
+    /// after a call.
     /// </summary>
     private void SendKeepAlives(PeerConnection[] connections)
     {
@@ -125,7 +129,7 @@ public sealed partial class Libp2pSwitch
     private static bool CrossesRouter(PeerConnection connection) =>
         !connection.IsRelayed && !connection.IsLoopback && (IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip || PublicAddress.IsPublic(ip));
 
-    /// <summary>Returns after how many checks without any response the connections to a peer are closed.</summary>
+    /// <summary>Returns the number of checks without any response after which the connections to a peer are closed.</summary>
     private int GetChecksUntilTimeout(PeerId peer) =>
         _options.NeighborProtocol is null || GetConnections(peer).Any(c => c.IsLoopback)
             ? int.MaxValue
@@ -201,8 +205,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Dials a peer. If its connection was lost a moment ago, also accepts a connection that the recovery or the peer itself opens, so that the retry of an
-    /// interrupted call does not fail while the path is being restored.
+    /// Dials a peer. If the connection to the peer was just lost, also accepts a connection opened by the automatic redial or by the remote peer. A retry
+    /// of an interrupted call therefore does not fail while the connection is being restored.
     /// </summary>
     private async Task<PeerConnection> DialOrRecoverAsync(PeerId peer, CancellationToken cancellationToken)
     {

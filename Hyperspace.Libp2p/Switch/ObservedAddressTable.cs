@@ -11,8 +11,8 @@ namespace Hyperspace.Libp2p.Switch;
 internal sealed record AddressObservation(IPAddress Observer, IPEndPoint Local, IPEndPoint Observed, bool Inbound);
 
 /// <summary>
-/// Derives the external address and the NAT type for one IP version from the reports of other peers. Each observer network (IPv4 /16, IPv6 /32) has one vote,
-/// and one network cannot replace an address that another network reported. This type is not thread-safe.
+/// Derives the external address and the NAT type for one IP version from the reports of other peers. Each observer network (IPv4 /16, IPv6 /32) has one
+/// vote. A single network's report cannot replace an address that another network reported. This type is not thread-safe.
 /// </summary>
 internal sealed class ObservedAddressTable
 {

@@ -56,7 +56,7 @@ internal sealed partial class PeerConnection
     /// <summary>Whether a probe has been unanswered for longer than a normal round trip.</summary>
     public bool IsSilent => HasPendingProbe && _time.GetElapsedTime(Volatile.Read(ref _probedAt)) >= SilenceThreshold + ProbeGrace;
 
-    /// <summary>Whether data was sent two seconds ago, nothing has arrived since, and no probe was started yet.</summary>
+    /// <summary>Whether sent data has gone unanswered for at least two seconds and no probe has been started yet.</summary>
     public bool IsAwaitingResponse =>
         Volatile.Read(ref _awaitingResponseSince) is not 0 and var since && !HasPendingProbe && _time.GetElapsedTime(since) >= RemoteResponseTimeout;
 

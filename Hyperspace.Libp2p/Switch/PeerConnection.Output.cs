@@ -22,7 +22,7 @@ internal sealed partial class PeerConnection
     /// </summary>
     private static readonly TimeSpan BurstThreshold = TimeSpan.FromMicroseconds(15);
 
-    /// <summary>The shortest round trip at which the first sends of a connection are batched.</summary>
+    /// <summary>The minimum round-trip time at which a connection's first sends are batched.</summary>
     private static readonly TimeSpan MinBatchingRoundTrip = TimeSpan.FromMilliseconds(30);
 
     /// <summary>The time for which each send in a connection's first round trip waits for further frames.</summary>

@@ -39,8 +39,8 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>
-    /// Returns whether this connection makes another one unnecessary. Connections of equal rank replace each other only if the same side dialed both.
-    /// Otherwise the two peers could disagree about their order, and each would close a different one.
+    /// Returns whether this connection makes another connection redundant. If both have the same rank, the same side must have dialed both. Otherwise, the
+    /// two peers could disagree about which connection is older, and each would close a different one.
     /// </summary>
     public bool Replaces(PeerConnection other) =>
         Rank != other.Rank ? Rank < other.Rank

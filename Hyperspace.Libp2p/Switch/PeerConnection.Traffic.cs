@@ -13,10 +13,10 @@ internal sealed partial class PeerConnection
     /// <summary>Whether an RPC is in flight in either direction.</summary>
     public bool HasOpenRequests => Volatile.Read(ref _openRequests) > 0;
 
-    /// <summary>Whether this peer has made a call that a user waited for within <see cref="SwitchLimits.ProviderInUseFor"/>.</summary>
+    /// <summary>Whether this peer made a user-facing call over this connection within the last <see cref="SwitchLimits.ProviderInUseFor"/>.</summary>
     public bool IsProviderInUse => LastOutboundCallAt is not 0 and var at && _time.GetElapsedTime(at) < SwitchLimits.ProviderInUseFor;
 
-    /// <summary>Whether a call that a user waits for is in flight in either direction, or ended within the last two seconds.</summary>
+    /// <summary>Whether a user-facing call is in flight in either direction, or ended within the last two seconds.</summary>
     public bool IsInCall => Volatile.Read(ref _openCalls) > 0 || (LastCallAt is not 0 and var at && _time.GetElapsedTime(at) < TimeSpan.FromSeconds(2));
 
     private long LastCallAt { get; set; }

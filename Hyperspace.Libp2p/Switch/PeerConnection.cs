@@ -136,8 +136,8 @@ internal sealed partial class PeerConnection
     public bool IsLost => _fault is not null && !_session.GoingAway;
 
     /// <summary>
-    /// Whether the remote peer closed a direct connection right after the handshake, for example at its connection limit. A peer that accepts a connection
-    /// sends a ping before it reads, so this peer's streams were never served.
+    /// Whether the remote peer closed a direct connection right after the handshake, for example because it had reached its connection limit. If true, none
+    /// of this peer's streams were served: a peer that accepts a connection sends a ping before it reads, and no data arrived.
     /// </summary>
     public bool WasRefused { get; private set; }
 

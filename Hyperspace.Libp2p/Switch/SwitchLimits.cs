@@ -88,13 +88,15 @@ public static class SwitchLimits
     /// <summary>The timeout for Identify on a new connection.</summary>
     public static readonly TimeSpan IdentifyTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time that a message which is too large for a limited circuit waits for a hole punch or an unlimited relay.</summary>
+    /// <summary>How long to wait for a hole punch or an unlimited relay when a message is too large for a limited circuit.</summary>
     public static readonly TimeSpan UnlimitedPathTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The time after which a relay that holds this peer's reservation is disconnected if it answers no ping. Loopback is exempt.</summary>
+    /// <summary>How long a relay that holds this peer's reservation may leave pings unanswered before it is disconnected. Loopback is exempt.</summary>
     public static readonly TimeSpan RelaySilenceTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The time after which any other peer is disconnected if it answers no ping. Loopback is exempt.</summary>
+    /// <summary>
+    /// How long a peer may leave pings unanswered before it is disconnected. Loopback is exempt, and this peer's relays use <c>RelaySilenceTimeout</c>.
+    /// </summary>
     public static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>The minimum time without a response after which a peer is reported as unresponsive. On slow links, the time is four round trips.</summary>
@@ -118,10 +120,15 @@ public static class SwitchLimits
     /// <summary>The maximum number of lost neighbors that are redialed concurrently. Protected peers, such as circle members, are always redialed.</summary>
     public const int MaxRedialedPeers = 32;
 
-    /// <summary>The number of neighbors above which idle limited circuits are renewed only for protected peers and providers in use.</summary>
+    /// <summary>
+    /// The maximum number of neighbors at which all idle limited circuits are renewed. With more neighbors, they are renewed only for protected peers and
+    /// recently called peers.
+    /// </summary>
     public const int MaxRenewedPeers = 8;
 
-    /// <summary>The maximum number of new circuits that one message waits for while other messages fill them.</summary>
+    /// <summary>
+    /// The maximum number of circuit renewals that one message waits for. A message needs several renewals if other messages use up each new circuit first.
+    /// </summary>
     public const int MaxRenewalsPerMessage = 16;
 
     /// <summary>The maximum number of circuits opened in one search for a relay without limits.</summary>
@@ -174,15 +181,16 @@ public static class SwitchLimits
     /// <summary>The number of connections above which a client closes connections regardless of their value. Protected connections are never closed.</summary>
     public const int ClientHighWater = 32;
 
-    /// <summary>The number of connections above which a client closes the idle connections that no protocol values, newest first.</summary>
+    /// <summary>The number of connections above which a client closes idle connections that have no tag value, newest first.</summary>
     public const int ClientLowWater = 16;
 
     /// <summary>
-    /// The number of distant neighbors that a client prefers because it dialed them, so that inbound connections cannot displace all of them.
+    /// The number of outbound connections to neighbors on the internet that a client prefers to keep, so that inbound connections cannot displace all of
+    /// them.
     /// </summary>
     public const int ClientDialedNeighbors = 4;
 
-    /// <summary>The time after a call for which the connection to the called peer is preferred.</summary>
+    /// <summary>How long after a call the switch prefers to keep the connection to the called peer.</summary>
     public static readonly TimeSpan ProviderInUseFor = TimeSpan.FromHours(1);
 
     /// <summary>The age below which a connection that no service needs is assumed to be short-lived.</summary>

@@ -13,15 +13,18 @@ public sealed record SwitchOptions
     /// <summary>This peer's identity key pair. The switch does not dispose it.</summary>
     public required KeyPair KeyPair { get; init; }
 
-    /// <summary>A thread-safe predicate that rejects all connections with an authenticated peer (go-libp2p: ConnectionGater).</summary>
+    /// <summary>
+    /// A thread-safe predicate that returns whether an authenticated peer is blocked. All connections with a blocked peer are rejected (go-libp2p:
+    /// ConnectionGater).
+    /// </summary>
     public Func<PeerId, bool>? IsBlocked { get; init; }
 
     /// <summary>A predicate that selects the peers whose connections and failed dials are logged. The default selects all peers.</summary>
     public Func<PeerRecord, bool> IsLogged { get; init; } = _ => true;
 
     /// <summary>
-    /// The addresses to listen on: <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>, followed by <c>/ws</c> for WebSocket (browsers) or <c>/tls/ws</c> for
-    /// WebSocket over TLS (offices). Port 0 selects a free port. If empty, the switch only dials.
+    /// The addresses to listen on: <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>. Append <c>/ws</c> for WebSocket (for browsers), or <c>/tls/ws</c> for
+    /// WebSocket over TLS (for networks that allow only HTTPS). Port 0 selects a free port. If empty, the switch only dials.
     /// </summary>
     public IReadOnlyList<Multiaddr> ListenAddresses { get; init; } = [];
 
@@ -42,8 +45,9 @@ public sealed record SwitchOptions
     public TxtLookup? LookUpTxt { get; init; }
 
     /// <summary>
-    /// The protocol that marks a peer as a neighbor, or null (the default) to leave connections alone. If set, the switch renews limited circuits to neighbors,
-    /// closes replaced and silent connections, sends keep-alives to its relays, detects sleep, and redials neighbors whose connection is lost.
+    /// The protocol that marks a peer as a neighbor, or null (the default) to disable connection maintenance. If set, the switch renews limited circuits to
+    /// neighbors, closes replaced and unresponsive connections, sends keep-alives to its relays, detects sleep, and redials neighbors whose connection is
+    /// lost.
     /// </summary>
     public string? NeighborProtocol { get; init; }
 

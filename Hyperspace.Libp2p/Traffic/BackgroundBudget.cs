@@ -9,9 +9,9 @@ namespace Hyperspace.Libp2p.Traffic;
 public readonly record struct BudgetState(long? BytesPerDay, long Spent, bool IsServingPaused, bool IsOwnPaused, TimeSpan ResumesIn);
 
 /// <summary>
-/// Caps background traffic with two token buckets of the same rate. All background bytes drain the first, which pauses the work for strangers. Only this
-/// peer's own bytes drain the second, which pauses its own background work. Strangers therefore get what this peer leaves, and cannot pause its work. This
-/// type is thread-safe.
+/// Caps background traffic with two token buckets that refill at the same rate. The first bucket counts all background bytes. When it is empty, work for
+/// strangers pauses. The second bucket counts only this peer's own background bytes. When it is empty, this peer's own background work pauses. Strangers
+/// therefore get only the unused budget, and cannot pause this peer's work. This type is thread-safe.
 /// </summary>
 /// <param name="time">The time provider.</param>
 public sealed class BackgroundBudget(TimeProvider time)
@@ -71,7 +71,7 @@ public sealed class BackgroundBudget(TimeProvider time)
         _all = _all.Update(Interlocked.Read(ref _allBytes), elapsed, _bytesPerDay);
     }
 
-    /// <summary>A bucket, whose missing tokens are measured in the days that they take to refill.</summary>
+    /// <summary>A token bucket. Its deficit is expressed as the number of days needed to refill it.</summary>
     private readonly record struct Bucket(long Charged, double MissingDays, bool IsPaused)
     {
         private static readonly double EmptyAt = TrafficLimits.Burst.TotalDays;

@@ -15,9 +15,11 @@ public static class TrafficLimits
     /// <summary>The estimated bytes in each direction for opening, securing and closing a connection.</summary>
     public const int HandshakeBytes = 650;
 
-    /// <summary>The period whose allowance can be spent in one burst. Also the largest debt.</summary>
+    /// <summary>The burst size, expressed as a period of budget at the daily rate. A bucket can be overdrawn by at most the same amount.</summary>
     public static readonly TimeSpan Burst = TimeSpan.FromHours(6);
 
-    /// <summary>The period whose allowance must accumulate before paused traffic resumes, so that the peer does not change its role often.</summary>
+    /// <summary>
+    /// How long an empty budget must refill before paused traffic resumes. The delay prevents frequent switches between pausing and resuming.
+    /// </summary>
     public static readonly TimeSpan ResumeAfter = TimeSpan.FromMinutes(30);
 }

@@ -14,7 +14,10 @@ internal sealed class HostResolver(Func<string, AddressFamily, CancellationToken
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<string, (AddressScope Allowed, AddressScope Resolved)> _trusted = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Allows an address's host name, if it has one, to resolve to addresses that are as near as its source.</summary>
+    /// <summary>
+    /// Allows an address's host name, if it has one, to resolve to non-public addresses. A private source allows private addresses, and a loopback source
+    /// also allows loopback addresses.
+    /// </summary>
     public void Trust(Multiaddr address, AddressScope source)
     {
         if (source == AddressScope.Public || GetName(address) is not { } name)
@@ -51,7 +54,7 @@ internal sealed class HostResolver(Func<string, AddressFamily, CancellationToken
         }
     }
 
-    /// <summary>Returns the IP addresses of a name that may be dialed.</summary>
+    /// <summary>Resolves a host name and returns the IP addresses that may be dialed.</summary>
     /// <exception cref="SocketException">The name could not be resolved.</exception>
     /// <exception cref="IOException">The name is invalid, or is not trusted and has no public address.</exception>
     public async Task<IPAddress[]> ResolveAsync(string name, AddressFamily family, CancellationToken cancellationToken)

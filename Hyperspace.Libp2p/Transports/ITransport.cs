@@ -16,7 +16,9 @@ internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, Cir
     /// </summary>
     public Func<CancellationToken, Task<Stream>>? Handshake { get; init; }
 
-    /// <summary>The socket's endpoints, or null unless this is a plain TCP connection whose remote peer may report this peer's external address.</summary>
+    /// <summary>
+    /// The socket's endpoints. Set only for a plain TCP connection on which the remote peer may report this peer's external address, and null otherwise.
+    /// </summary>
     public TcpEndpoints? Endpoints { get; init; }
 }
 

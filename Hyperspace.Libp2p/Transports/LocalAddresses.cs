@@ -11,7 +11,7 @@ internal static class LocalAddresses
 
     static LocalAddresses() => NetworkChange.NetworkAddressChanged += (_, _) => Invalidate();
 
-    /// <summary>Discards the cache. Linux does not report every change as an address change.</summary>
+    /// <summary>Discards the cache. Needed because Linux does not report every network change as an address change.</summary>
     public static void Invalidate() => Interlocked.Increment(ref _changes);
 
     /// <summary>The addresses of all active interfaces.</summary>

@@ -23,7 +23,9 @@ internal static class TcpSockets
             ? new IPEndPoint(ip, int.Parse(port, CultureInfo.InvariantCulture))
             : null;
 
-    /// <summary>Resolves the host and opens a TCP connection, from the port that <paramref name="getSourcePort"/> returns if that port is available.</summary>
+    /// <summary>
+    /// Resolves the host and opens a TCP connection. Uses the source port that <paramref name="getSourcePort"/> returns, if that port is available.
+    /// </summary>
     /// <exception cref="IOException">The connection failed, or the host name could not be resolved.</exception>
     public static async Task<Socket> ConnectAsync(
         Multiaddr address,
@@ -97,7 +99,10 @@ internal static class TcpSockets
         }
     }
 
-    /// <summary>Lets other sockets that call this method bind the same port. Call it on a listener after binding, so that its bind is exclusive.</summary>
+    /// <summary>
+    /// Lets other sockets that call this method bind the same port. For a listener, call this after binding, so that the bind still fails if the port is in
+    /// use.
+    /// </summary>
     public static void SharePort(Socket socket) => socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
 
     /// <summary>Binds a socket to the address and starts listening.</summary>

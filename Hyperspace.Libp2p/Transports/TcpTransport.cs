@@ -32,8 +32,9 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver 
     public Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken) => DialAsync(address, false, cancellationToken);
 
     /// <summary>
-    /// Connects to an address. With <paramref name="fromListenPort"/>, a connection to a public IPv4 address leaves from the listen port if it can, so that the
-    /// remote peer sees the router's mapping for that port. Other destinations involve no NAT, so sharing the port would only add ways to fail.
+    /// Connects to an address. If <paramref name="fromListenPort"/> is true and the address is public IPv4, the listen port is used as the source port
+    /// where possible. The remote peer then sees the router's mapping for that port. Other destinations involve no NAT, so sharing the port would only risk
+    /// failures.
     /// </summary>
     /// <exception cref="IOException">The connection failed.</exception>
     public async Task<RawConnection> DialAsync(Multiaddr address, bool fromListenPort, CancellationToken cancellationToken)

@@ -11,8 +11,8 @@ namespace Hyperspace.Libp2p.Transports;
 internal static class WebSocketProxy
 {
     /// <summary>
-    /// Returns the proxy for a WebSocket address, or for a relayed address whose relay has one. Returns null if the address is dialed directly. The result's
-    /// URL has no credentials, because error messages quote it.
+    /// Returns the proxy for a WebSocket address, or for a relayed address whose relay uses WebSocket. Returns null if the address is dialed directly. The
+    /// result's URL has no credentials, because error messages quote it.
     /// </summary>
     /// <param name="settings">The proxy settings, or null for those of the environment.</param>
     /// <param name="address">The address.</param>

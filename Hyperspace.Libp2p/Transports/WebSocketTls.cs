@@ -13,7 +13,10 @@ namespace Hyperspace.Libp2p.Transports;
 /// </summary>
 internal static class WebSocketTls
 {
-    /// <summary>Returns the options for dialing an address. A name without a peer id needs a valid certificate, because nothing else identifies it.</summary>
+    /// <summary>
+    /// Returns the TLS options for dialing an address. If the address has a host name but no peer id, a valid certificate is required, because nothing else
+    /// authenticates the host.
+    /// </summary>
     public static SslClientAuthenticationOptions CreateClientOptions(Multiaddr address)
     {
         var host = address.Components[0].Value!;

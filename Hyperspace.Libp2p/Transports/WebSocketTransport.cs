@@ -71,8 +71,8 @@ internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySet
         Task.FromResult<ITransportListener>(new Listener(IsSecure(address) ? WebSocketTls.CreateCertificate() : null, TcpSockets.Listen(address)));
 
     /// <summary>
-    /// Returns the TLS listeners' addresses at this peer's external IP addresses. A cloud server has its public address on no interface, and only its TCP port
-    /// is probed from outside.
+    /// Combines each TLS listener's port with this peer's external IP addresses. This is needed because a cloud server's public IP address is not assigned
+    /// to any of its interfaces, and only its plain TCP port is probed from outside.
     /// </summary>
     public static IEnumerable<Multiaddr> GetExternalAddresses(IEnumerable<Multiaddr> listening, IEnumerable<Multiaddr> announced) =>
         from listener in listening

@@ -41,6 +41,6 @@ public static class YamuxLimits
     /// <summary>The time that a locally closed stream waits for the remote peer's FIN before it is reset.</summary>
     public static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>The time after which a ping measures the round trip again, also on a connection that needs no keep-alive.</summary>
+    /// <summary>The time after which a ping measures the round-trip time again, even on a connection that needs no keep-alive.</summary>
     public static readonly TimeSpan MaxRoundTripAge = TimeSpan.FromHours(1);
 }

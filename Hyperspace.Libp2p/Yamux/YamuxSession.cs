@@ -179,8 +179,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Sends an empty window update if data has arrived since the last frame was sent. On a slow link, the sender's pings are queued behind its own data and
-    /// real window updates are many seconds apart, so the sender would otherwise consider the connection dead.
+    /// Sends an empty window update if data has arrived since the last frame was sent. Without it, a sender on a slow link would consider the connection
+    /// dead: its pings are queued behind its own data, and regular window updates are many seconds apart.
     /// </summary>
     public void ConfirmReceipt()
     {
