@@ -13,7 +13,10 @@ public static class ErrorText
 
     private static readonly HashSet<string> KnownCodes = [.. typeof(ErrorCodes).GetFields().Select(code => code.GetValue(null)).OfType<string>()];
 
-    /// <summary>Returns the code of an error string if it is one of the <see cref="ErrorCodes"/>, or an empty string. Any other code is free text.</summary>
+    /// <summary>
+    /// Returns the code of an error string if it is one of the <see cref="ErrorCodes"/>, or an empty string otherwise. An unknown code is treated as free
+    /// text.
+    /// </summary>
     public static string GetKnownCode(string text) => GetCode(text) is var code && KnownCodes.Contains(code) ? code : "";
 
     /// <summary>Formats a failure as <c>CODE: message</c>, or as the message alone if the code is empty.</summary>

@@ -1,5 +1,5 @@
 namespace Hyperspace.Contracts;
 
-/// <summary>The reply of an idle entity that retention wants to delete.</summary>
+/// <summary>An idle entity's reply to the retention job's request to delete it.</summary>
 /// <param name="IsExpired">Whether the entity has stopped accepting commands, so that its events can be deleted.</param>
 public sealed record ExpiryDecision(bool IsExpired);

@@ -3,7 +3,9 @@ namespace Hyperspace.Contracts;
 /// <summary>The gossip topic names that all peers use.</summary>
 public static class Topics
 {
-    /// <summary>The prefix of the topics on which providers announce changes of their capabilities. Only a provider's users subscribe.</summary>
+    /// <summary>
+    /// The prefix of the topics on which providers announce changes to their capabilities. Only peers that use a provider subscribe to its topic.
+    /// </summary>
     public const string CapabilitiesPrefix = "hyperspace/capabilities/";
 
     /// <summary>The prefix of the trajectory topics.</summary>
@@ -18,7 +20,10 @@ public static class Topics
     /// <summary>The prefix of the reputation topics. It is not a topic itself.</summary>
     public const string Reputation = "hyperspace/reputation";
 
-    /// <summary>The parent of the topics on which authors announce changes of their rings to the peers that store their public notes.</summary>
+    /// <summary>
+    /// The prefix of the topics on which note authors announce changes to their replica rings. The subscribers are the peers that store an author's public
+    /// notes.
+    /// </summary>
     public const string Memory = "hyperspace/crdt/sync/memory";
 
     /// <summary>The prefix of the topics on which tasks are offered.</summary>
@@ -30,7 +35,7 @@ public static class Topics
     /// <summary>Returns the capability topic of a peer.</summary>
     public static string CapabilitiesFor(string peerId) => CapabilitiesPrefix + peerId;
 
-    /// <summary>Returns the topic for changes of an author's ring.</summary>
+    /// <summary>Returns the topic on which an author announces changes to its replica ring.</summary>
     public static string MemoryFor(string author) => $"{Memory}/{author}";
 
     /// <summary>Returns the trajectory topic of a task type.</summary>
@@ -176,7 +181,10 @@ public static class RpcMethods
     /// <summary>Returns the card of an announced A2A agent. Unary: <c>AgentCardRequest</c> → <c>AgentCardReply</c>.</summary>
     public const string CapabilitiesCard = "capabilities.card";
 
-    /// <summary>Delivers the caller's settlement with the callee. Unary: <c>Envelope</c> that contains a <c>Settlement</c> → empty.</summary>
+    /// <summary>
+    /// Delivers the caller's settlement statement to the callee, which is its counterparty. Unary: <c>Envelope</c> that contains a <c>Settlement</c> →
+    /// empty.
+    /// </summary>
     public const string SettlementPut = "settlement.put";
 
     /// <summary>Returns the caller's net debt and the addresses at which it can be paid. Unary: <c>DebtQuery</c> → <c>DebtQuote</c>.</summary>

@@ -28,7 +28,7 @@ public static class CircleCommands
     /// <summary>Leaves a circle and deletes the local copy of its records. Replies with <see cref="CircleList"/>.</summary>
     public sealed record Leave(string Name);
 
-    /// <summary>Sets the default audience for text. Replies with <see cref="CircleList"/>.</summary>
+    /// <summary>Sets the default audience with which text is shared. Replies with <see cref="CircleList"/>.</summary>
     /// <param name="Name">A circle's name, or <c>private</c>.</param>
     /// <param name="Folder">The absolute path of the project folder, with symbolic links resolved, or null for the whole peer.</param>
     public sealed record SetDefault(string Name, string? Folder);
@@ -36,7 +36,9 @@ public static class CircleCommands
     /// <summary>Changes the settings of a circle. A null setting stays unchanged. Replies with <see cref="CircleView"/>.</summary>
     /// <param name="Name">The circle's name.</param>
     /// <param name="SharesResults">Whether this peer includes tool results in the runs that it shares with the circle.</param>
-    /// <param name="ReviewsLessons">Whether the lessons of members need an admin's approval. Only an admin can set it, and it applies to all members.</param>
+    /// <param name="ReviewsLessons">
+    /// Whether members' lessons need an admin's approval. Only an admin can change this setting, and it applies to all members.
+    /// </param>
     public sealed record Configure(string Name, bool? SharesResults, bool? ReviewsLessons);
 
     /// <summary>Trusts or blocks a single peer. <see cref="PeerRelation.Stranger"/> clears the setting. Replies with <see cref="CircleList"/>.</summary>
@@ -75,7 +77,7 @@ public sealed record CircleMemberView(string PeerId, string DisplayName, bool Is
 /// <param name="Id">The circle's ID, which is the same on every member.</param>
 /// <param name="Name">The circle's local name.</param>
 /// <param name="Members">The members, in the order in which they joined. Empty if this peer was removed.</param>
-/// <param name="IsDefault">Whether text goes to this circle by default.</param>
+/// <param name="IsDefault">Whether text is shared with this circle by default.</param>
 /// <param name="SharesResults">Whether this peer includes tool results in the runs that it shares with the circle.</param>
 /// <param name="Folders">The project folders that use this circle by default.</param>
 public sealed record CircleView(
@@ -90,7 +92,7 @@ public sealed record CircleView(
     /// <summary>The time at which an admin turned on the review of lessons, in Unix milliseconds, or null if review is off.</summary>
     public ulong? ReviewSinceMs { get; init; }
 
-    /// <summary>The peer IDs of the admins, including admins that have left, so that their approvals stay valid.</summary>
+    /// <summary>The peer IDs of the admins. Admins that have left are included, so that their approvals stay valid.</summary>
     public IReadOnlyList<string> Reviewers { get; init; } = [];
 }
 

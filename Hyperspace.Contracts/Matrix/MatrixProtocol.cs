@@ -17,7 +17,7 @@ public sealed record Capability(string Id, string Type, string Name, string Desc
     public Audience Audience { get; init; } = Audience.Public;
 }
 
-/// <summary>The recipients of a vote or of a run's outcomes. A capability's ID never leaves the capability's own audience.</summary>
+/// <summary>The recipients of a vote or of a run's outcomes. A capability's ID is never sent to peers outside that capability's audience.</summary>
 /// <param name="Audience">The peers that receive the query's words with the outcome.</param>
 /// <param name="PublishesCounts">Whether every peer receives the success and failure counts of public capabilities, without the query's words.</param>
 public sealed record OutcomeSharing(Audience Audience, bool PublishesCounts)
@@ -35,7 +35,7 @@ public sealed record MatrixHit(Capability Capability, double Score, string Why)
     /// <summary>The provider's relation to this peer. A stranger's name and description are cleaned and shortened to one line.</summary>
     public PeerRelation Relation { get; init; }
 
-    /// <summary>Whether the capability fits the query. Otherwise it only shares a few words or character sequences with the query.</summary>
+    /// <summary>Whether the capability is a real match for the query. If false, it only shares a few words or character sequences with the query.</summary>
     public bool Fits { get; init; }
 
     /// <summary>The search that found the capability.</summary>
@@ -81,7 +81,9 @@ public static class MatrixCommands
     /// <param name="Outcomes">The outcome for each capability that the run used.</param>
     public sealed record Observe(string RunId, string Query, IReadOnlyList<CapabilityOutcome> Outcomes)
     {
-        /// <summary>The recipients of the outcomes: the run's audience, and whether its outline is published. By default, nothing leaves this peer.</summary>
+        /// <summary>
+        /// The recipients of the outcomes. They depend on the run's audience and on whether its outline is published. By default, nothing leaves this peer.
+        /// </summary>
         public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
     }
 }
@@ -102,6 +104,6 @@ public sealed record MatrixHits(IReadOnlyList<MatrixHit> Hits);
 /// <param name="Outcomes">The number of outcomes (votes and runs) that this peer has recorded for the capability.</param>
 public sealed record MatrixVoteRecorded(ulong Outcomes)
 {
-    /// <summary>The actual recipients. They are fewer than requested if the capability is unknown, not public, or offered by this peer.</summary>
+    /// <summary>The actual recipients. They may be fewer than requested if the capability is unknown, is not public, or is offered by this peer.</summary>
     public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
 }

@@ -17,7 +17,9 @@ public static class MemoryCommands
     /// <param name="ExpiresAt">The time at which the note is deleted, or null if it does not expire.</param>
     /// <param name="Replaces">The ID of an older note of this peer that this note supersedes.</param>
     /// <param name="Project">The name of the repository that the note is about, or null if it is unknown.</param>
-    /// <param name="At">The time at which an imported note was written. A note with the same time, session and content is not stored again.</param>
+    /// <param name="At">
+    /// The time at which an imported note was originally written. The note is skipped if one with the same time, session and content already exists.
+    /// </param>
     public sealed record Store(
         string SessionId,
         string Content,
@@ -50,9 +52,12 @@ public static class MemoryCommands
         int Limit = 10
     );
 
-    /// <summary>Finds the own and circle notes that may match a query, for ranking by the caller. Replies with <see cref="NoteCandidates"/>.</summary>
+    /// <summary>
+    /// Finds candidate matches for a query among the notes of this peer and its circles. The caller ranks the candidates. Replies with
+    /// <see cref="NoteCandidates"/>.
+    /// </summary>
     /// <param name="Windows">The distinct search terms of each section of the query.</param>
-    /// <param name="Limit">The maximum number of notes, not counting the notes that replace them.</param>
+    /// <param name="Limit">The maximum number of matching notes. Newer notes that replace a match do not count toward this limit.</param>
     public sealed record FindCandidates(IReadOnlyList<QueryWindow> Windows, int Limit);
 
     /// <summary>Gets a note by ID. Replies with <see cref="MemoryNote"/>.</summary>
@@ -109,7 +114,9 @@ public enum MemoryScopes
     /// <summary>Searches this peer's notes and the notes of its circles. The query is not sent to other peers.</summary>
     Circles,
 
-    /// <summary>Also searches the public notes of all peers. Trusted peers receive hashes of the query's words, and strangers only short prefixes.</summary>
+    /// <summary>
+    /// Also searches the public notes of all peers. Trusted peers receive hashes of the query's words. Strangers receive only short prefixes of the hashes.
+    /// </summary>
     Network,
 }
 
@@ -120,7 +127,10 @@ public enum MemoryScopes
 /// <param name="Refusal">The reason that the note has too few replicas, or null if no peer rejected it.</param>
 public sealed record MemoryStored(string Id, int ReplicaCount, int PublicReplicaCount, string? Refusal = null)
 {
-    /// <summary>If an imported note already existed, the existing audience. Nothing is then stored, and other replicas are not counted.</summary>
+    /// <summary>
+    /// The audience of the existing note if the imported note is a duplicate, and otherwise null. For a duplicate, nothing is stored and other replicas are
+    /// not counted.
+    /// </summary>
     public Audience? DuplicateAudience { get; init; }
 }
 
@@ -170,9 +180,9 @@ public sealed record MemoryNote(
 public sealed record MemoriesFound(IReadOnlyList<MemoryNote> Notes);
 
 /// <summary>The notes that may match a query, with statistics over all searched notes.</summary>
-/// <param name="Notes">The notes. A note that replaces another note precedes it.</param>
+/// <param name="Notes">The notes. Each replacement note is listed before the note that it replaces.</param>
 /// <param name="Count">The number of searched notes.</param>
-/// <param name="DocumentFrequencies">For each query term, the number of notes that contain it or are adjacent to such a note.</param>
+/// <param name="DocumentFrequencies">For each query term, the number of notes that contain the term or are adjacent to a note that contains it.</param>
 public sealed record NoteCandidates(IReadOnlyList<MemoryNote> Notes, long Count, IReadOnlyList<TermCount> DocumentFrequencies)
 {
     /// <summary>The result for a peer without notes.</summary>
@@ -205,6 +215,6 @@ public sealed record MemoryKey(string Key)
 /// <param name="LocalNotes">The number of notes that this peer wrote.</param>
 /// <param name="StoredRecords">The number of records that this peer stores for the network, including its own.</param>
 /// <param name="Vnodes">The number of vnodes that this peer stores.</param>
-/// <param name="ReplicaPeers">The number of peers in this peer's ring.</param>
+/// <param name="ReplicaPeers">The number of peers in the hash ring that stores this peer's notes.</param>
 /// <param name="UnreadableNotes">The number of this peer's private notes that were encrypted with another key.</param>
 public sealed record MemoryStatus(int LocalNotes, int StoredRecords, int Vnodes, int ReplicaPeers, int UnreadableNotes);

@@ -49,13 +49,15 @@ public static class PayerChannelCommands
         public bool IsDepositOnly { get; init; }
 
         /// <summary>
-        /// Whether the sender delivers <see cref="VoucherSigned.Opening"/> with the voucher. The first channel to a payee then needs no separate request. If
-        /// the payee rejects such a voucher with CHANNEL_NOT_FOUND, report the outcome and pay again.
+        /// Whether the sender of this command will deliver <see cref="VoucherSigned.Opening"/> together with the voucher. If so, the first channel to a
+        /// payee is opened without a separate request. If the payee rejects such a voucher with CHANNEL_NOT_FOUND, report the outcome and pay again.
         /// </summary>
         public bool CanCarryOpening { get; init; }
     }
 
-    /// <summary>Reports that the payee started a stream whose voucher carried the channel opening, so the channel is open. No reply is sent.</summary>
+    /// <summary>
+    /// Confirms that a channel is open, because the payee started the stream whose voucher included the request to open it. No reply is sent.
+    /// </summary>
     public sealed record ConfirmOpening(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
 
     /// <summary>
@@ -164,7 +166,7 @@ public enum PaymentOutcome
 /// <summary>A voucher that has been persisted and signed.</summary>
 public sealed record VoucherSigned(string RequestId, Voucher Voucher, Amount Price)
 {
-    /// <summary>The channel opening to send with the voucher, or null if the payee has confirmed the channel.</summary>
+    /// <summary>The request to open the channel, which must be sent with the voucher. Null if the payee has already confirmed the channel.</summary>
     public OpenChannel? Opening { get; init; }
 }
 
@@ -217,7 +219,7 @@ public sealed record PayerChannelView(
     /// <summary>The total that the payee refunded for failed calls. This amount is excluded from the amount paid.</summary>
     public Amount CallRefunds { get; init; }
 
-    /// <summary>The problem that delays a deposit or its return, with the remedy, or null if there is none.</summary>
+    /// <summary>A description of why a deposit or its refund is delayed, including the remedy. Null if there is no problem.</summary>
     public string? Problem { get; init; }
 }
 

@@ -39,7 +39,9 @@ public sealed record ChargeAuthorization(
     string Signature
 )
 {
-    /// <summary>The only account that can submit a Permit2 authorization, whose <see cref="Value"/> is a maximum. Null for EIP-3009.</summary>
+    /// <summary>
+    /// For a Permit2 authorization, the only account that can submit it. <see cref="Value"/> is then the maximum amount to charge. Null for EIP-3009.
+    /// </summary>
     public string? Settler { get; init; }
 
     /// <summary>Whether <see cref="To"/> is a payout address outside this peer's wallet.</summary>
@@ -59,10 +61,10 @@ public sealed record ChargeAuthorization(
 public static class ChargeCommands
 {
     /// <summary>
-    /// Accepts a verified payment authorization for one request, and persists the authorization before replying. Replies with <see cref="ChargeAccepted"/> or a
-    /// <see cref="Refusal"/>. CONFLICT means that the authorization was used for another request. ALREADY_SERVED means that the authorization was already used.
-    /// It may be public on the chain by now, so it no longer proves who the caller is. PAYER_OWES means that the payer's earlier payments could not be settled.
-    /// PAYMENT_INSUFFICIENT means that the payer lacks the funds. RATE_LIMITED means that the payer has too many unsettled payments.
+    /// Accepts a verified payment authorization for one request, and persists the authorization before replying. Replies with <see cref="ChargeAccepted"/>
+    /// or a <see cref="Refusal"/>. CONFLICT means that the authorization was used for another request. ALREADY_SERVED means that the authorization was
+    /// already used. A used authorization may be public on chain, so it no longer identifies the caller. PAYER_OWES means that the payer's earlier payments
+    /// could not be settled. PAYMENT_INSUFFICIENT means that the payer lacks the funds. RATE_LIMITED means that the payer has too many unsettled payments.
     /// </summary>
     /// <param name="PayerKey">The key of the payer who signed the authorization.</param>
     /// <param name="Authorization">The signed authorization.</param>
@@ -108,8 +110,8 @@ public static class ChargeCommands
     public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason, int Status, string BodyHash) : IChargeMessage
     {
         /// <summary>
-        /// Whether the payer has already been informed that the failed call will not be charged. If true, the charge must be waived. When the decision on the
-        /// charge takes too long, the payer is informed without waiting for that decision.
+        /// Whether the payer has already been notified that the failed call is free. This happens when the decision on the charge takes too long. If true,
+        /// the charge must be waived.
         /// </summary>
         public bool PayerWasNotified { get; init; }
 

@@ -1,9 +1,12 @@
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>Commands with which the channel list tracks this peer's escrow deposits across all processes. Amounts are in micro-units.</summary>
+/// <summary>Commands for the channel list actor, which tracks this peer's escrow deposits across all processes. Amounts are in micro-units.</summary>
 public static class DepositCommands
 {
-    /// <summary>Reserves part of the total limit for an automatic deposit. Replies with <see cref="DepositGranted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Reserves an amount for an automatic deposit, within the limit on total deposits. Replies with <see cref="DepositGranted"/> or a
+    /// <see cref="Refusal"/>.
+    /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="UnspentMicro">The unspent amount that escrows already hold for this payee.</param>
     /// <param name="MinMicro">The minimum useful deposit.</param>
@@ -11,7 +14,10 @@ public static class DepositCommands
     /// <param name="BalanceMicro">The wallet's balance, which concurrent deposits share.</param>
     public sealed record Reserve(ChannelKey ChannelKey, ulong UnspentMicro, ulong MinMicro, ulong MaxMicro, ulong BalanceMicro);
 
-    /// <summary>Reports a payee's unspent deposits, even above the limit. Zero ends the reservation. Replies with <see cref="ChannelListed"/>.</summary>
+    /// <summary>
+    /// Reports the unspent amount deposited for a payee. The report is accepted even if it exceeds the limit on total deposits. An amount of zero ends the
+    /// reservation. Replies with <see cref="ChannelListed"/>.
+    /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="UnspentMicro">The unspent amount, including a pending deposit.</param>
     /// <param name="PendingMicro">The amount that may still leave the wallet.</param>

@@ -49,13 +49,13 @@ public sealed record ChannelEarnings(ChannelId ChannelId, ChannelTerms Terms, Ch
     /// <summary>The part of the deposit that has not been paid out.</summary>
     public ulong HeldMicro { get; init; }
 
-    /// <summary>The amount spent that the escrow still holds.</summary>
+    /// <summary>The amount that the payer has spent and that is still in the escrow.</summary>
     public ulong UnclaimedMicro { get; init; }
 
     /// <summary>The amount that a claim would pay out now. Calls that can still be refunded are excluded.</summary>
     public ulong ClaimableMicro { get; init; }
 
-    /// <summary>The amount spent that the escrow no longer holds, because of a withdrawal or a chain reorganization.</summary>
+    /// <summary>The amount that the payer has spent but that is no longer in the escrow, because of a withdrawal or a chain reorganization.</summary>
     public ulong LostMicro { get; init; }
 
     /// <summary>The amount that was claimed into the wallet and has not reached the payout address yet.</summary>
@@ -70,7 +70,7 @@ public sealed record ChannelEarnings(ChannelId ChannelId, ChannelTerms Terms, Ch
     /// <summary>The time at which the oldest unclaimed earnings were first seen, or 0 if there are none.</summary>
     public ulong UnclaimedSince { get; init; }
 
-    /// <summary>A time after which the channel has received no payment.</summary>
+    /// <summary>The time since which the channel has received no payment. The last payment may be earlier than this time.</summary>
     public ulong IdleSince { get; init; }
 
     /// <summary>The time at which the escrow was last read, or 0 if unknown.</summary>

@@ -57,7 +57,10 @@ public static class LedgerCommands
     /// <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Round">The round to return, or null for the most recent rounds.</param>
-    /// <param name="PeerId">The peer whose settlements to fetch from its ledger peers, or null to fetch only those that counterparties did not deliver.</param>
+    /// <param name="PeerId">
+    /// The peer whose settlements to fetch from the index peers that store them. If null, only settlements that counterparties failed to deliver are
+    /// fetched.
+    /// </param>
     public sealed record GetSettlements(string? Round, string? PeerId = null);
 
     /// <summary>Gets this peer's income totals. Replies with <see cref="LedgerIncome"/> or a <see cref="Refusal"/>.</summary>
@@ -85,7 +88,7 @@ public enum IncomeBy
 /// <param name="Amount">The amount earned.</param>
 /// <param name="Calls">The number of calls that earned the amount.</param>
 /// <param name="Paid">The part of the amount that was received as money, on chain or as a recorded external payment.</param>
-/// <param name="Owed">The part of the amount that has not been received, and that no escrow holds.</param>
+/// <param name="Owed">The part of the amount that has not been received and is not held in an escrow.</param>
 /// <param name="Claimable">The part of the amount that an escrow holds until this peer claims it.</param>
 public sealed record IncomeSum(string? Name, LedgerAmount Amount, long Calls, LedgerAmount Paid, LedgerAmount Owed, LedgerAmount Claimable);
 
@@ -180,11 +183,11 @@ public sealed record SettlementLineView(string Counterparty, LedgerAmount Net, L
 /// <param name="Published">Whether the settlement has been published to the network. Always true for settlements from other peers.</param>
 public sealed record SettlementView(string PeerId, string Round, IReadOnlyList<SettlementLineView> Lines, bool Published)
 {
-    /// <summary>Whether the settlement has only its author's lines about this peer.</summary>
+    /// <summary>Whether the settlement is an excerpt that contains only the lines about this peer.</summary>
     public bool IsExcerpt { get; init; }
 }
 
-/// <summary>A comparison of what two peers each say they owe one another for one settlement period (round).</summary>
+/// <summary>A comparison of the net debts that two peers report with each other for one settlement period (round).</summary>
 /// <param name="Round">The round ID.</param>
 /// <param name="Peer">The ID of the first peer.</param>
 /// <param name="Counterparty">The ID of the second peer.</param>

@@ -30,8 +30,8 @@ public static class PayeeChannelCommands
         : IPayeeChannelMessage
     {
         /// <summary>
-        /// Whether to reject the channel if the payer ever had another one in the same currency. A payer that does not know of that channel was restored from a
-        /// backup and must reconcile first.
+        /// Whether to reject the channel if the payer has ever had another channel in the same currency. A payer that is unaware of its earlier channel was
+        /// restored from a backup, and must reconcile its channels first.
         /// </summary>
         public bool MustBeFirst { get; init; }
     }
@@ -44,8 +44,9 @@ public static class PayeeChannelCommands
     public sealed record OpenOnChain(ChannelId ChannelId, ulong ChainId, ChannelDomain Domain) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Starts accepting payments on an x402 client's <c>batch-settlement</c> channel, or reads a new deposit into a known channel. This command always queries
-    /// the chain. The payer ID is <c>eip155:{chainId}:{0x…}</c>. This command is idempotent and has the same replies as the <see cref="Open"/> command.
+    /// Starts accepting payments on an x402 client's <c>batch-settlement</c> channel, or updates the deposit of a known channel. This command always
+    /// queries the chain. The payer ID is <c>eip155:{chainId}:{0x…}</c>. This command is idempotent and has the same replies as the <see cref="Open"/>
+    /// command.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="Terms">The client's channel configuration. The deposit and currency are ignored.</param>
@@ -109,12 +110,15 @@ public static class PayeeChannelCommands
         public PaidOutcome? Outcome { get; init; }
 
         /// <summary>
-        /// Whether the payer reported that it lost contact and never used the result. On a credit channel, a served call is then refunded too, but only within
-        /// the daily allowance.
+        /// Whether the payer reported that it lost contact and never used the result. If true, a call on a credit channel is refunded even if it was
+        /// served, but only within the daily allowance.
         /// </summary>
         public bool IsAbandoned { get; init; }
 
-        /// <summary>Whether the payer canceled the call. The tool may have done most of its work, so the refund does not restore a stranger's credit.</summary>
+        /// <summary>
+        /// Whether the payer canceled the call. If true, the refund does not restore the daily credit allowance for strangers, because the tool may have
+        /// done most of its work.
+        /// </summary>
         public bool IsCanceled { get; init; }
     }
 
@@ -145,11 +149,11 @@ public static class PayeeChannelCommands
     public sealed record TopUp(ChannelId ChannelId, PayerId PayerId, ulong DepositMicro) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Closes the channel and stops accepting vouchers. The payee receives the amount of the final voucher, and the payer receives the rest of the deposit. The
-    /// final voucher must not be lower than the amount spent or the amount already settled. This command is idempotent. Replies with
+    /// Closes the channel and stops accepting vouchers. The payee receives the amount of the final voucher, and the payer receives the rest of the deposit.
+    /// The final voucher must not be lower than the amount spent or the amount already settled. This command is idempotent. Replies with
     /// <see cref="PayeeChannelView"/> once the change is persisted, or with <see cref="VoucherRefused"/>. An on-chain channel stays in the
-    /// <see cref="ChannelPhase.Closing"/> phase until the escrow pays out. In the batch domain, the payee receives exactly the amount spent, and an x402
-    /// client's channel then returns to <see cref="ChannelPhase.Open"/>, so that the client can fund it again.
+    /// <see cref="ChannelPhase.Closing"/> phase until the escrow pays out. For a <c>batch-settlement</c> channel, the payee receives exactly the amount
+    /// spent. If the payer is an x402 client, the channel then returns to <see cref="ChannelPhase.Open"/>, so that the client can fund it again.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The ID of the requester, which is either the channel's payer or this peer.</param>
@@ -282,7 +286,7 @@ public sealed record PayeeChannelView(
     /// <summary>The amount returned to the payer (the deposit minus the settled amount). Set when the channel is closed.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>The amount spent that an escrow holds until this peer claims it.</summary>
+    /// <summary>The amount that the payer has spent and that this peer has not yet claimed from the escrow.</summary>
     public Amount Unclaimed { get; init; }
 
     /// <summary>The hash (<c>0x…</c>) of the latest transaction that paid out earnings or refunded the deposit, or null if it is unknown.</summary>
@@ -297,10 +301,7 @@ public sealed record PayeeChannelView(
     /// <summary>Whether the tool call that the query asked about is still running. If so, the call can still fail.</summary>
     public bool RequestRunning { get; init; }
 
-    /// <summary>
-    /// Whether the result of a request was lost. The request is the one whose ID was given in the query. A result is lost if this peer's process exits while
-    /// the tool is running.
-    /// </summary>
+    /// <summary>Whether the result of the queried request was lost. A result is lost if this peer's process exits while the tool is running.</summary>
     public bool RequestLost { get; init; }
 }
 

@@ -6,16 +6,16 @@ public enum QuotaKind
     /// <summary>The amount that this peer pays, in micro-units.</summary>
     Spending,
 
-    /// <summary>The amount that all strangers together pay this peer on credit, in micro-units.</summary>
+    /// <summary>The total that strangers pay this peer on credit, in micro-units.</summary>
     StrangerCredit,
 
-    /// <summary>The number of free calls that all strangers together make to this peer.</summary>
+    /// <summary>The total number of free calls that strangers make to this peer.</summary>
     StrangerCalls,
 
-    /// <summary>The estimated growth of the payments journal that all strangers together cause on credit channels, in bytes.</summary>
+    /// <summary>The estimated total number of bytes that strangers' credit channels add to the payments journal.</summary>
     StrangerJournal,
 
-    /// <summary>The estimated gas of the escrow transactions that this peer relays for all strangers together.</summary>
+    /// <summary>The estimated total gas of the escrow transactions that this peer relays for strangers.</summary>
     RelayGas,
 }
 
@@ -34,7 +34,7 @@ public static class QuotaCommands
     /// <summary>Corrects the usage, regardless of the limit. No reply is sent.</summary>
     /// <param name="Kind">The quota.</param>
     /// <param name="Units">The change in usage, which is negative for a refund or the unused part of a lease.</param>
-    /// <param name="Day">The day of the lease that is returned, or null to correct the current day.</param>
+    /// <param name="Day">The day on which the returned lease was granted, or null to correct the current day.</param>
     public sealed record Adjust(QuotaKind Kind, long Units, int? Day);
 }
 

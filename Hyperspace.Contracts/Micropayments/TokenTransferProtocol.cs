@@ -15,7 +15,7 @@ public static class TokenTransferCommands
 
     /// <summary>
     /// Forwards earnings to the payout address, like <see cref="Send"/> but without an approval. No API method may send this command. The refusal
-    /// ALREADY_SERVED means that the chain has executed a transfer with this ID, which the journal no longer has.
+    /// ALREADY_SERVED means that a transfer with this ID was already executed on chain but is no longer in the journal.
     /// </summary>
     public sealed record Forward(TransferOrder Order);
 
@@ -67,7 +67,9 @@ public sealed record TokenTransferList(IReadOnlyList<TokenTransferView> Transfer
 /// <summary>This peer's net debt to another peer, in one currency.</summary>
 /// <param name="Creditor">The creditor's peer ID.</param>
 /// <param name="Owed">The net debt according to this peer.</param>
-/// <param name="Payable">The lower of the two peers' figures, or zero if there is a problem.</param>
+/// <param name="Payable">
+/// The amount that can be paid: the lower of this peer's and the creditor's figures for the debt. Zero if the debt cannot be paid now.
+/// </param>
 /// <param name="ChainId">The EIP-155 ID of the chain on which the debt can be paid, or null if there is a problem.</param>
 /// <param name="To">The creditor's address with an EIP-55 checksum, or null if there is a problem.</param>
 /// <param name="Problem">The reason that the debt cannot be paid now.</param>

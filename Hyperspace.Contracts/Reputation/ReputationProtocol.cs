@@ -107,7 +107,8 @@ public static class ReputationCommands
     public sealed record Rate(string? PeerId, SessionId? SessionId, string? RequestId, double Value);
 
     /// <summary>
-    /// Gets a peer's reputation and the evidence behind it, after fetching its ratings if they are not recent. Replies with <see cref="ReputationView"/>.
+    /// Gets a peer's reputation and the evidence behind it. First fetches the peer's ratings if the local copy is stale. Replies with
+    /// <see cref="ReputationView"/>.
     /// </summary>
     public sealed record Get(string PeerId);
 

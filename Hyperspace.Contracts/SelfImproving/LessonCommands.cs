@@ -17,7 +17,10 @@ public static class LessonCommands
         /// <summary>The network tools that the lesson is about.</summary>
         public IReadOnlyList<LessonTool> Tools { get; init; } = [];
 
-        /// <summary>The requested audience. If null, the audience of the replaced lesson is used, and otherwise the default audience.</summary>
+        /// <summary>
+        /// The requested audience. If null, a new lesson uses the audience of its run if that is private or a circle, and otherwise the default audience. A
+        /// correction uses the audience of the lesson that it replaces, but is public only if the default audience is also public.
+        /// </summary>
         public Audience? Audience { get; init; }
 
         /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
@@ -36,7 +39,7 @@ public static class LessonCommands
     /// <summary>Retracts this peer's lesson, or hides any other lesson on this peer. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Delete(string TaskType, string Id) : ILessonCommand;
 
-    /// <summary>Sends one of this peer's lessons to a further audience. Replies with <see cref="BulletView"/>.</summary>
+    /// <summary>Shares one of this peer's lessons with an additional audience. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Publish(string TaskType, string Id, Audience Audience) : ILessonCommand;
 
     /// <summary>Approves or rejects a pending lesson. Replies with <see cref="LessonReviewed"/>.</summary>

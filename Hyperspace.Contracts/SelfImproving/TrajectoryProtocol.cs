@@ -93,7 +93,7 @@ public static class TrajectoryCommands
         /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
         public string? Folder { get; init; }
 
-        /// <summary>Whether strangers may learn the task type's name. Leave it false for a name that a model chose.</summary>
+        /// <summary>Whether strangers may learn the task type's name. Leave this false if a language model chose the name.</summary>
         public bool IsTaskTypePublic { get; init; }
     }
 
@@ -130,7 +130,9 @@ public static class TrajectoryCommands
     /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
     public sealed record Reflect(string TaskType, string? Execution, IReadOnlyList<string> Insights) : ITaskTypeMessage
     {
-        /// <summary>The requested audience. If null, the audience of a private or circle run is used, and otherwise the default audience.</summary>
+        /// <summary>
+        /// The requested audience. If null, the run's audience is used if it is private or a circle. For any other run, the default audience is used.
+        /// </summary>
         public Audience? Audience { get; init; }
 
         /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
@@ -166,7 +168,9 @@ public static class TrajectoryCommands
         /// <summary>Whether to also return strangers' lessons, in <see cref="LearningContext.PublicBullets"/>.</summary>
         public bool IncludesPublic { get; init; }
 
-        /// <summary>Whether to subscribe to the task type, which reveals its name to strangers. A peer that shares publicly always subscribes.</summary>
+        /// <summary>
+        /// Whether to subscribe to the task type, which reveals its name to strangers. A peer that shares publicly subscribes regardless of this value.
+        /// </summary>
         public bool IsTaskTypePublic { get; init; }
 
         /// <summary>
@@ -186,7 +190,7 @@ public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, 
 /// <summary>Confirms that a run or lesson was retracted from the given audiences.</summary>
 public sealed record Retracted(IReadOnlyList<Audience> Audiences);
 
-/// <summary>The names of the task types that this peer or its circles use. No stranger chose these names.</summary>
+/// <summary>The names of the task types that this peer or its circles use. None of the names comes from a stranger.</summary>
 public sealed record TrustedTaskTypes(IReadOnlyList<string> Names);
 
 /// <summary>A redaction that is applied to a run before it leaves this peer.</summary>
@@ -307,7 +311,7 @@ public sealed record LessonRating(string PeerId, ulong Helpful, ulong Wrong);
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
 public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience);
 
-/// <summary>The playbook of a task type, with the best entries first. It contains only own, circle and trusted text.</summary>
+/// <summary>The playbook of a task type, with the best entries first. The entries come only from this peer, its circles and trusted peers.</summary>
 public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets)
 {
     /// <summary>The lessons of strangers, best first. Their text is untrusted.</summary>

@@ -93,16 +93,16 @@ public static class SessionCommands
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// Requests a refund for the call with an idempotency key, because its result will not be used. Replies with
-    /// <see cref="Micropayments.PayerChannelView"/> once the channel has persisted the request, or with a NOT_FOUND <see cref="Refusal"/> if the call has no
-    /// payment.
+    /// Requests a refund for a call whose result will not be used. The call is identified by its idempotency key. Replies with
+    /// <see cref="Micropayments.PayerChannelView"/> once the channel has persisted the request, or with a NOT_FOUND <see cref="Refusal"/> if the call has
+    /// no payment.
     /// </summary>
     public sealed record Abandon(SessionId SessionId, string IdempotencyKey) : ISessionMessage;
 
     /// <summary>
-    /// Stores the result of an operation after that result, first recorded as lost, has been recovered. Later <see cref="LookUpIdempotencyKey"/> commands
-    /// return this result. The operation's step in the session's trace is replaced, but the cost stays the same. Has no effect if the result is already known.
-    /// Replies with <see cref="SessionView"/>.
+    /// Stores the recovered result of an operation whose result was recorded as lost. Later <see cref="LookUpIdempotencyKey"/> commands return this result.
+    /// The operation's step in the session's trace is replaced, but the cost stays the same. Has no effect if the result is already known. Replies with
+    /// <see cref="SessionView"/>.
     /// </summary>
     public sealed record RestoreResult(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Result) : ISessionMessage;
 

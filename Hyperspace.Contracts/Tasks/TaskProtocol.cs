@@ -61,7 +61,7 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>The peers whose workers may be selected, or null for this peer, the default circle and trusted peers. Tools named by ID are exempt.</summary>
     public Audience? Audience { get; init; }
 
-    /// <summary>The terms for recording the run, if <see cref="IsShared"/> is true.</summary>
+    /// <summary>The options for recording the run, if <see cref="IsShared"/> is true.</summary>
     public TaskSharing Sharing { get; init; } = TaskSharing.Default;
 
     /// <summary>The task's ancestors and the limits that it inherits from them.</summary>
@@ -74,11 +74,11 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     public TaskId? ResumedFrom { get; init; }
 }
 
-/// <summary>The terms for recording a task as a run.</summary>
+/// <summary>The options for recording a task as a run.</summary>
 /// <param name="Audience">The audience of the run, or null for the default audience of <paramref name="Folder"/>.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, or null if it is unknown.</param>
 /// <param name="IncludesResults">Whether the run includes the workers' outputs and error messages.</param>
-/// <param name="Reward">The reward if the task completes, or null to record only a failed task.</param>
+/// <param name="Reward">The reward to record if the task completes. If null, the task is recorded only if it fails.</param>
 public sealed record TaskSharing(Audience? Audience, string? Folder, bool IncludesResults, double? Reward)
 {
     /// <summary>Records only failures, without results, for the peer's default audience.</summary>
@@ -104,7 +104,7 @@ public static class TaskCommands
     /// <summary>Starts a task. Replies once the task is persisted and its budget is reserved. This command is idempotent for the same ID and request.</summary>
     public sealed record Run(TaskId TaskId, TaskRequest Request) : ITaskMessage
     {
-        /// <summary>The steps of the task that <see cref="TaskRequest.ResumedFrom"/> names. Completed and denied steps keep their outcome.</summary>
+        /// <summary>The steps of the task being resumed (<see cref="TaskRequest.ResumedFrom"/>). Completed and denied steps keep their outcome.</summary>
         public IReadOnlyList<TaskStepView> EarlierSteps { get; init; } = [];
     }
 
@@ -126,11 +126,13 @@ public static class TaskCommands
     /// <param name="Input">The answer as JSON text. An approval is answered with true, false, "yes" or "no".</param>
     public sealed record Answer(TaskId TaskId, string? StepId, string Input) : ITaskMessage
     {
-        /// <summary>Whether the answer may decide an approval. Interfaces for agents leave it false, because a model may have written the answer.</summary>
+        /// <summary>
+        /// Whether the answer may grant or deny an approval. Agent-facing APIs leave this false, because a language model may have written the answer.
+        /// </summary>
         public bool CanApprove { get; init; }
     }
 
-    /// <summary>Asks a task how much it actually spent of the budget that a session reserved for it. Replies with <see cref="PaymentStatus"/>.</summary>
+    /// <summary>Gets the amount that a task actually spent from its budget reservation in a session. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;
 
     /// <summary>Notifies an ended task that a payee has granted or denied a refund. No reply is sent.</summary>
@@ -155,7 +157,7 @@ public static class TaskCommands
     /// </summary>
     public const string ChannelPrefix = "task:";
 
-    /// <summary>Returns the task whose budget a session holds, or null if the session does not belong to a task.</summary>
+    /// <summary>Returns the task that owns a session, or null if the session does not belong to a task.</summary>
     public static TaskId? FindOwner(SessionId session) =>
         session.Value.StartsWith("ses_task_", StringComparison.Ordinal) ? new TaskId(session.Value["ses_".Length..]) : null;
 }
@@ -215,7 +217,7 @@ public sealed record StepAttempt(ToolId? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Text">The question as text.</param>
 /// <param name="Data">Structured data that came with the question as JSON text, or null.</param>
 /// <param name="IsApproval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
-/// <param name="Round">The number of earlier questions in the step's attempt. It distinguishes a question from its repetition.</param>
+/// <param name="Round">The number of earlier questions in the step's attempt. The number distinguishes a repeated question from the original.</param>
 public sealed record TaskQuestion(string StepId, string Text, string? Data, bool IsApproval, int Round = 0);
 
 /// <summary>A snapshot of a task.</summary>
@@ -248,7 +250,7 @@ public sealed record TaskView(
     /// <summary>The open questions, in plan order.</summary>
     public IReadOnlyList<TaskQuestion> Questions { get; init; } = [];
 
-    /// <summary>The number of times that <see cref="Questions"/> has changed. Orders snapshots that arrive out of order.</summary>
+    /// <summary>The number of times that <see cref="Questions"/> has changed. Use it to sort snapshots that arrive out of order.</summary>
     public int QuestionsVersion { get; init; }
 
     /// <summary>The text that the workers returned in addition to a structured output, or null.</summary>

@@ -37,7 +37,7 @@ public static class WorkerCommands
     /// <param name="Origin">The caller's information about the originating task as JSON text, or null if the caller sent none.</param>
     public sealed record Assign(string Peer, string WorkId, string TaskType, string Message, string? Data, string? Origin)
     {
-        /// <summary>The task ID from the worker's question if the message answers one, or null.</summary>
+        /// <summary>If the message answers a worker's question, the task ID that came with that question. Otherwise null.</summary>
         public string? ReplyTo { get; init; }
 
         /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
@@ -47,7 +47,9 @@ public static class WorkerCommands
     /// <summary>Reports that the caller is no longer waiting for a task. No reply is sent.</summary>
     public sealed record Cancel(string Peer, string WorkId)
     {
-        /// <summary>Whether the caller lost contact and gave the task to another worker. A trusted caller's task then fails and is refunded.</summary>
+        /// <summary>
+        /// Whether the caller lost contact and reassigned the task to another worker. If so, and the caller is trusted, the task fails and is refunded.
+        /// </summary>
         public bool IsReplaced { get; init; }
     }
 

@@ -6,7 +6,7 @@ namespace Hyperspace.Contracts.Tools;
 /// <param name="IsDisabled">Whether the server runs without a sandbox, with all of the user's permissions.</param>
 public sealed record SandboxSettings(IReadOnlyList<string> AllowRead, IReadOnlyList<string> AllowWrite, bool IsDisabled = false)
 {
-    /// <summary>A sandbox without grants.</summary>
+    /// <summary>A sandbox that grants no additional file access.</summary>
     public static SandboxSettings Default { get; } = new([], []);
 
     /// <summary>No sandbox.</summary>

@@ -98,8 +98,7 @@ public static class ToolCommands
     public sealed record Register(ToolDefinition Definition, ToolProvider Provider)
     {
         /// <summary>
-        /// Whether the caller omitted the price. If true, the command is refused when it would replace a paid tool, so that the tool does not become free by
-        /// accident.
+        /// Whether the caller omitted the price. If true, the command cannot replace a paid tool. This prevents the tool from becoming free by accident.
         /// </summary>
         public bool IsPriceOmitted { get; init; }
 
@@ -171,7 +170,7 @@ public static class ToolCommands
     /// <param name="Login">The tokens and the client registration, as a JSON object. They are secrets.</param>
     public sealed record StoreMcpLogin(string Url, string Login)
     {
-        /// <summary>Returns only the command's name, because Akka logs a message that it cannot deliver.</summary>
+        /// <summary>Returns only the command's name, so that the login is not exposed when Akka logs an undeliverable message.</summary>
         public override string ToString() => nameof(StoreMcpLogin);
     }
 
@@ -233,8 +232,8 @@ public static class ToolCommands
     public sealed record List;
 
     /// <summary>
-    /// Searches for tools in this peer's registry, its circles and the cached records, and in the index if none fits. The query is matched locally and
-    /// is never sent. Strangers' tools rank last. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
+    /// Searches for tools in this peer's registry, its circles and the cached records. If no tool fits, also searches the index. The query is matched
+    /// locally and is never sent. Strangers' tools rank last. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Query">A natural-language description of the task, or a tool name.</param>
     /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags.</param>
@@ -254,9 +253,9 @@ public static class ToolCommands
         public double MinScore { get; init; } = DefaultMinScore;
     }
 
-    /// <summary>Loads the records of providers that match a query into the search index. Replies with <see cref="ProvidersLoaded"/>.</summary>
+    /// <summary>Loads the records of matching providers into the search index. Replies with <see cref="ProvidersLoaded"/>.</summary>
     /// <param name="Query">A natural-language description of the task.</param>
-    /// <param name="Known">The best known capabilities. If any fits the query, the records are loaded in the background.</param>
+    /// <param name="Known">The best matches that are already known. If any of them fits the query, the records are loaded in the background.</param>
     public sealed record LoadProviders(string Query, IReadOnlyList<Matrix.Capability> Known);
 
     /// <summary>
@@ -280,15 +279,15 @@ public static class ToolCommands
         public string? CallId { get; init; }
 
         /// <summary>
-        /// Whether the command ends the earlier call with the same idempotency key instead of calling the tool. The reply is that call's result if the tool has
-        /// finished. Otherwise the tool is stopped, and the reply is a failure that includes the refund.
+        /// Whether to cancel the earlier call with the same idempotency key instead of calling the tool. If the tool has finished, the reply is that call's
+        /// result. Otherwise the tool is stopped, and the reply is a failure that includes the refund.
         /// </summary>
         public bool CancelsEarlierCall { get; init; }
 
-        /// <summary>Whether <see cref="CancelsEarlierCall"/> lets a paid tool finish if its provider does not refund.</summary>
+        /// <summary>Whether a paid tool keeps running despite <see cref="CancelsEarlierCall"/> if its provider would not refund the call.</summary>
         public bool KeepsChargedRun { get; init; }
 
-        /// <summary>Whether a remote provider must fail and refund the call instead of returning a result that the size limit cut.</summary>
+        /// <summary>Whether a remote provider must fail and refund the call if the result exceeds the size limit, instead of truncating the result.</summary>
         public bool RequiresCompleteResult { get; init; }
 
         /// <summary>The folder that local tools may read during this call, or null to use the folders that are configured for the peer.</summary>
@@ -298,7 +297,7 @@ public static class ToolCommands
         public string? Traceparent { get; init; }
     }
 
-    /// <summary>Ends the running calls that have an idempotency key or call ID, as if their deadline had passed. No reply is sent.</summary>
+    /// <summary>Aborts the running calls with the given idempotency key or call ID, as if their deadline had passed. No reply is sent.</summary>
     public sealed record Abort(SessionId SessionId, string Key);
 
     /// <summary>
