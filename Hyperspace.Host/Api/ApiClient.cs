@@ -126,9 +126,9 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>
-    /// Runs a call in the specified session. If no session is specified, uses a temporary session with the given budget in USDC. Calls with the same
-    /// idempotency key share one temporary session, which stays open for retries until a call returns a result. A retry uses that session even if it specifies
-    /// a different budget. Such a retry gets a new session only if the original one has ended or has too little budget left.
+    /// Runs a call in the specified session, or else in a temporary session with the given budget in USDC. Calls with the same idempotency key share one
+    /// temporary session, which stays open until a call returns a result. A retry with a different budget gets a new session only if the shared session has
+    /// ended or has too little budget left.
     /// </summary>
     public async Task<JsonNode?> CallInSessionAsync(
         string? sessionId,

@@ -11,7 +11,7 @@ internal static class ChainMode
     private const string Testnet = "testnet";
     private const string Mainnet = "mainnet";
 
-    /// <summary>Checks that the chains are all testnets or all mainnets, and are of the kind that the peer has run with before.</summary>
+    /// <summary>Checks that the chains are either all testnets or all mainnets, and that the peer has never run with the other kind.</summary>
     /// <exception cref="CommandException">The chains would mix test tokens and real money.</exception>
     public static void Validate(IReadOnlyList<ChainOptions> chains, string dataDirectory)
     {
@@ -27,7 +27,7 @@ internal static class ChainMode
         }
     }
 
-    /// <summary>Records the kind of chain that the peer runs with, so that the restriction also applies after a chain is removed.</summary>
+    /// <summary>Records whether the peer runs with testnets or mainnets, so that mixing them is rejected even after a chain is removed.</summary>
     public static void Record(IReadOnlyList<ChainOptions> chains, string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, HostFiles.ChainMode);

@@ -21,13 +21,13 @@ internal static class HostFiles
     /// <summary>The name of the Unix domain socket that serves the hooks of coding agents.</summary>
     public const string HookSocket = "hooks.sock";
 
-    /// <summary>The name of the folder with the formatting that <c>hyperspace mcp uninstall</c> restores.</summary>
+    /// <summary>The name of the folder that holds the patches with which <c>hyperspace mcp uninstall</c> restores a file's original formatting.</summary>
     public const string InstallPatches = "mcp-install";
 
-    /// <summary>The name of the file that holds the network mode that the user selected last.</summary>
+    /// <summary>The name of the file that stores the most recently selected network mode.</summary>
     public const string NetworkMode = "network-mode";
 
-    /// <summary>The name of the file that holds the network mode whose disclosure notice the user has seen.</summary>
+    /// <summary>The name of the file that stores the network mode for which the disclosure notice was shown.</summary>
     public const string NetworkNotice = "network-notice";
 
     /// <inheritdoc cref="StoreManifest"/>

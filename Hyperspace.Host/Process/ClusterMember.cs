@@ -39,7 +39,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     /// <summary>
     /// Leaves the cluster and waits until this member's port is free. If the leader is still running, this member hands over its shards first.
     /// </summary>
-    /// <param name="hasTermEnded">Whether the gateway is known to be no longer the leader.</param>
+    /// <param name="hasTermEnded">Whether the leader whose cluster this member joined is known to have lost its leadership.</param>
     public async Task StopAsync(bool hasTermEnded)
     {
         _status.LeaderGateway = hasTermEnded ? null : _status.LeaderGateway;

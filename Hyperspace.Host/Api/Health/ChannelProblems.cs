@@ -19,7 +19,7 @@ internal static class ChannelProblems
                 + $"Add the chain to {ChainsFile.Name} and restart the peer."
             );
 
-    /// <summary>Returns the problems that delay this peer's deposits or their return.</summary>
+    /// <summary>Returns the problems that delay making or refunding this peer's deposits.</summary>
     public static IEnumerable<string> FindDepositProblems(ChannelTotals channels) =>
         channels.Paying.Select(channel => channel.Problem).OfType<string>().Distinct();
 }

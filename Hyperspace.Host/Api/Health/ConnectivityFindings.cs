@@ -7,12 +7,12 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>
-/// Turns the connectivity steps into findings. A failed step is reported only if it has an effect, and only if no earlier failure explains it. This type does
-/// no I/O.
+/// Converts the results of the connectivity steps to diagnostic findings. A failed step is reported only if it affects connectivity and no earlier failure
+/// explains it. This type does no I/O.
 /// </summary>
 internal static class ConnectivityFindings
 {
-    /// <summary>The time after the start during which having no peers is only a warning.</summary>
+    /// <summary>The period after startup during which having no connected peers is only a warning.</summary>
     public static readonly TimeSpan JoinGracePeriod = TimeSpan.FromSeconds(30);
 
     private const int MaxNamedMembers = 5;
@@ -31,7 +31,9 @@ internal static class ConnectivityFindings
         return ((Finding?[])[CheckJoin(state, advice), CheckPeers(state, advice), .. CheckReach(state, advice)]).OfType<Finding>();
     }
 
-    /// <summary>Returns the reason that a peer that joins the network is not healthy, or null if it has a peer.</summary>
+    /// <summary>
+    /// Returns a message that explains why no peers are connected. Returns null if a peer is connected or this peer does not join the network.
+    /// </summary>
     public static string? DescribeIsolation(NetworkSnapshot state) =>
         !state.IsIsolated ? null
         : new ConnectivityAdvice(state.Steps, state.Addresses).JoinFailure is { } failure

@@ -25,7 +25,7 @@ internal static class EarningsFindings
         }
     }
 
-    /// <summary>Returns one finding for each type of problem, which covers all channels that have it.</summary>
+    /// <summary>Returns one finding for each type of problem. A finding covers all affected channels.</summary>
     public static IReadOnlyList<Finding> Check(IReadOnlyList<ChannelEarnings> channels, DateTimeOffset now, bool isRunning)
     {
         var findings = new List<Finding>();

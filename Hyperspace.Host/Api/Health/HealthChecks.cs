@@ -111,7 +111,9 @@ internal static class HealthChecks
         }
     }
 
-    /// <summary>Reports a peer without neighbors as degraded, not as down, because a liveness probe would restart the peer and that cannot help.</summary>
+    /// <summary>
+    /// Reports a peer without neighbors as degraded. Reporting it as down would make a liveness probe restart the peer, which would not help.
+    /// </summary>
     internal static HealthCheckResult CheckNeighbors(NetworkSnapshot state) =>
         ConnectivityFindings.DescribeIsolation(state) is { } reason ? HealthCheckResult.Degraded(reason) : HealthCheckResult.Healthy();
 

@@ -52,7 +52,7 @@ internal sealed class NetworkMonitor(
         };
     }
 
-    /// <summary>Returns the connected Hyperspace peers, including those on limited circuits, with the path that calls to each peer take.</summary>
+    /// <summary>Returns each connected Hyperspace peer and the network path that calls to it use. Includes peers on limited relay circuits.</summary>
     public IReadOnlyList<(PeerId Peer, ConnectionPath Path)> GetPaths() =>
         [.. from peer in neighbours.ConnectedPeers.Union(neighbours.LimitedPeers) let path = network.GetPath(peer) where path is not null select (peer, path)];
 }

@@ -7,7 +7,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Reports a peer's disk use and the problems of retention.</summary>
+/// <summary>Reports a peer's disk usage and any problems with data retention.</summary>
 internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry registry)
 {
     // Smaller stores, such as keys and settings, appear only in the JSON.
@@ -34,7 +34,7 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
             ToDays(status?.TimeToFirstDeletion)
         );
 
-    /// <summary>Returns one line with the total, the limits and the larger stores.</summary>
+    /// <summary>Formats one line with the total size, the disk limit and the sizes of the larger stores.</summary>
     public static string Describe(DiskUse disk)
     {
         var limit = disk.MaxBytes is { } max ? $" of {ByteSize.Format(max)}{(disk.TotalBytes > max ? ", over the limit" : "")}" : "";

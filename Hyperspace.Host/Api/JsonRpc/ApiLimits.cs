@@ -24,10 +24,10 @@ internal static class ApiLimits
     /// </summary>
     public const int MaxQueuedMessages = 1024;
 
-    /// <summary>The maximum number of interrupted calls that are retained for a repeat, across all clients. The oldest call is evicted first.</summary>
+    /// <summary>The maximum number of interrupted calls that are retained for retries, across all clients. The oldest call is evicted first.</summary>
     public const int MaxInterruptedCalls = 128;
 
-    /// <summary>How long the result of an interrupted call is retained for a repeat.</summary>
+    /// <summary>How long the result of an interrupted call is retained so that a retry can return it.</summary>
     public static readonly TimeSpan InterruptedCallRetention = TimeSpan.FromMinutes(10);
 
     /// <summary>The maximum size of a message from a remote actor system, in bytes. Equal to the HTTP request limit.</summary>

@@ -7,8 +7,8 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>The dashboard session that a browser receives in exchange for a login code.</summary>
 /// <param name="Cookie">The session cookie's value. Scripts cannot read it.</param>
 /// <param name="PageKey">
-/// The key that the page presents together with the cookie. Browsers send cookies to every port of a host, so the cookie grants no API access without this key,
-/// which only this origin has.
+/// A secret that the page sends together with the cookie. Browsers send cookies to every port of a host, so the cookie alone grants no API access. Only the
+/// dashboard's origin has this key.
 /// </param>
 /// <param name="ExpiresAt">The time when the cookie and the page key expire.</param>
 internal sealed record DashboardSession(string Cookie, string PageKey, DateTimeOffset ExpiresAt);

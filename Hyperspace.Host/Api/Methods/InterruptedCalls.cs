@@ -10,8 +10,8 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Makes the tool calls of API clients, and tracks the calls whose result did not reach the client. A repeat of such a call gets that result without paying
-/// again. A call that is not repeated within <see cref="ToolCommands.RetryWindow"/> is canceled. This type is thread-safe.
+/// Executes tool calls for API clients, and tracks the calls whose result did not reach the client. A retry of such a call returns that result without
+/// paying again. A call that is not retried within <see cref="ToolCommands.RetryWindow"/> is canceled. This type is thread-safe.
 /// </summary>
 internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHostApplicationLifetime lifetime)
 {
@@ -25,7 +25,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     // The number of clients that are waiting for each idempotency key.
     private readonly Dictionary<(string Session, string Key), int> _waiting = [];
 
-    /// <summary>The number of calls that are waiting for a repeat.</summary>
+    /// <summary>The number of interrupted calls that are waiting for a retry.</summary>
     public int Count
     {
         get
@@ -120,7 +120,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.Timeout, "The call timed out. Check the session's trace for the outcome."));
     }
 
-    /// <summary>Waits until a call has ended. If the client gives up first, retains the call and throws.</summary>
+    /// <summary>Waits until a call has ended. If the client cancels or disconnects first, retains the call for a retry and throws.</summary>
     private async Task WaitAsync(Call call, CancellationToken cancellationToken)
     {
         await ((Task)call.Result!).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -179,7 +179,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
     }
 
-    /// <summary>Cancels a call unless it is repeated in time, and later discards its result.</summary>
+    /// <summary>Cancels an interrupted call that is not retried in time. Discards the call's result when the retention period ends.</summary>
     private async Task ExpireAsync(Call call)
     {
         var (since, removed) = (time.GetTimestamp(), call.Removed.Task);
@@ -231,14 +231,14 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     }
 
     /// <param name="command">The command that started the call.</param>
-    /// <param name="result">The pending result, or null if the call has an idempotency key.</param>
+    /// <param name="result">The pending result, or null if the call has an idempotency key, in which case the session stores the result.</param>
     private sealed class Call(ToolCommands.Invoke command, Task<InvocationResult>? result)
     {
         public ToolCommands.Invoke Command => command;
 
         public Task<InvocationResult>? Result => result;
 
-        /// <summary>Completes when the call is repeated or evicted.</summary>
+        /// <summary>Completes when the call is retried or evicted.</summary>
         public TaskCompletionSource Removed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public bool IsRepeatedBy(ToolCommands.Invoke other) =>

@@ -113,7 +113,10 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             ),
         ];
 
-    /// <summary>Lists the task types that this peer or its circles use, and those whose gossip topics the connected peers subscribe to.</summary>
+    /// <summary>
+    /// Lists the task types that this peer or its circles use. Unless the request is limited to trusted types, also lists the types whose gossip topics
+    /// this peer or a connected peer subscribes to.
+    /// </summary>
     private async Task<IReadOnlyList<Dto.KnownTaskType>> ListTaskTypesAsync(Dto.LearningTaskTypes request, CancellationToken cancellationToken)
     {
         var trusted = await actors.AskAsync<ActorKeys.Learning, TrustedTaskTypes>(new TrajectoryCommands.ListTaskTypes(), cancellationToken: cancellationToken);

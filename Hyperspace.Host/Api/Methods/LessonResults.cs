@@ -25,7 +25,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             ApiMethod.Create(async (Dto.LessonsGet request, CancellationToken ct) => ToApi(await ResolveAsync(request.Id, ct))),
         ];
 
-    /// <summary>Waits until the catalog is current, then returns the lesson that has an ID or a unique ID prefix.</summary>
+    /// <summary>Waits until the catalog is up to date, then finds a lesson by its ID or a unique ID prefix.</summary>
     /// <exception cref="JsonRpcException">The prefix is invalid or ambiguous (invalid parameters), or no lesson matches (<c>NOT_FOUND</c>).</exception>
     public async Task<LessonEntry> ResolveAsync(string idPrefix, CancellationToken cancellationToken)
     {

@@ -71,7 +71,7 @@ internal static class MatrixMethods
             ),
         ];
 
-    /// <summary>Returns the requested recipients of a vote, given the peer's <c>--share</c> option.</summary>
+    /// <summary>Determines how a vote is shared, based on the request and the peer's <c>--share</c> option.</summary>
     internal static OutcomeSharing GetSharing(Dto.MatrixFeedback request, IPeerDirectory directory, ShareMode share) =>
         new(
             request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience)

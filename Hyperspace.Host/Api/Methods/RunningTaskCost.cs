@@ -8,12 +8,15 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Reads the cost of a running task from the ledger. A step is paid when it starts, but the task learns the cost only when the step ends.</summary>
+/// <summary>
+/// Reads the cost of a running task from the ledger. The task's own total lags behind, because a step is paid when it starts but is counted only when it
+/// ends.
+/// </summary>
 internal static class RunningTaskCost
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns the task with a cost that includes its running steps, or unchanged if the ledger does not respond in time.</summary>
+    /// <summary>Returns the task with its cost updated to include running steps. Returns the task unchanged if the ledger does not respond in time.</summary>
     public static async Task<TaskView> UpdateAsync(PeerActors actors, TaskView task, CancellationToken cancellationToken)
     {
         if (task.EndedAt is not null || task.Budget.IsZero || !task.Steps.Any(IsRunning))

@@ -89,7 +89,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ),
         ];
 
-    /// <summary>Returns the ID of the task that an idempotency key starts.</summary>
+    /// <summary>Derives a task ID from an idempotency key.</summary>
     public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, 16));
 
     private Dto.TaskResult ToApi(TaskView task) =>

@@ -183,7 +183,10 @@ internal static class ToolMethods
         return string.Join(' ', warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }
 
-    /// <summary>Resolves the <c>audience</c> parameter of a registration. Returns null if it was omitted: tools ignore the default circle.</summary>
+    /// <summary>
+    /// Resolves the <c>audience</c> parameter of a tool registration. Returns null if the parameter is omitted, because the default circle does not apply
+    /// to tools.
+    /// </summary>
     public static Audience? ResolveAudience(IPeerDirectory directory, string? name) => name is null ? null : CircleMethods.ResolveAudience(directory, name);
 
     // Clients send their working folder with every call. Tools that read files check whether this peer can access it.

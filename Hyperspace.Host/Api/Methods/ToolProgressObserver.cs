@@ -5,7 +5,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Selects the receiver of the progress that a tool reports during <c>tool.invoke</c>.</summary>
+/// <summary>Routes the progress that a tool reports during <c>tool.invoke</c> to a client or an in-process callback.</summary>
 internal static class ToolProgressObserver
 {
     private static readonly AsyncLocal<Action<ToolProgress>?> InProcess = new();
@@ -17,7 +17,7 @@ internal static class ToolProgressObserver
         return await operation();
     }
 
-    /// <summary>Returns the receiver of a call's progress, or null if the caller wants none.</summary>
+    /// <summary>Returns the callback for a call's progress reports, or null if the caller did not request them.</summary>
     /// <exception cref="JsonRpcException">The caller requested notifications on a connection that cannot carry them.</exception>
     public static Action<ToolProgress>? Find(string? progressId, INotificationSink? client) =>
         progressId is null ? InProcess.Value

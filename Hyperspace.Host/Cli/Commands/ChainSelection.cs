@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The options with which a command selects a chain and its node.</summary>
+/// <summary>The command-line options that select a blockchain and its RPC node.</summary>
 /// <param name="prefersConfigured">Whether the default is the first configured chain instead of Base.</param>
 internal sealed class ChainSelection(bool prefersConfigured)
 {
@@ -40,7 +40,10 @@ internal sealed class ChainSelection(bool prefersConfigured)
         return command;
     }
 
-    /// <summary>Returns the selected chain's entry, with the selected node. Adds the entry of a built-in chain if it is missing.</summary>
+    /// <summary>
+    /// Returns the selected chain's entry in the chains file, with <c>--rpc-url</c> applied. Adds an entry for a built-in chain that the file does not
+    /// list.
+    /// </summary>
     /// <exception cref="CommandException">The options are invalid.</exception>
     public (ulong ChainId, JsonObject Entry) Select(ParseResult parsed, ChainsFileEditor file)
     {

@@ -28,12 +28,14 @@ internal sealed record ConfiguredChain(ChainOptions Chain, ChainStatus Status, W
         : Chain.ChainId == KnownChains.BaseSepolia.ChainId ? "Base Sepolia"
         : Chain.Name;
 
-    /// <summary>Names the facilitator. Only a built-in facilitator's host is shown, because any other URL may be a secret.</summary>
+    /// <summary>
+    /// The facilitator's name for use in messages. The host is shown only for a built-in facilitator, because a custom URL may contain a secret.
+    /// </summary>
     public string FacilitatorName =>
         Chain.FacilitatorUrl is { } url && url == KnownChains.Find(Chain.ChainId)?.FacilitatorUrl ? $"The facilitator {url.Host}" : "Your facilitator";
 }
 
-/// <summary>The options with which <c>wallet fund</c> and <c>wallet payout</c> select a chain, and the steps that configure it.</summary>
+/// <summary>Defines the chain options of <c>wallet fund</c> and <c>wallet payout</c>, and configures the selected chain.</summary>
 internal sealed class ChainSetup
 {
     /// <summary>The timeout for a request to an RPC node.</summary>
@@ -60,7 +62,7 @@ internal sealed class ChainSetup
     /// <summary>Checks the selected chain and its escrow, then saves the chain and applies it to the running peer.</summary>
     /// <param name="parsed">The command line.</param>
     /// <param name="peer">The peer to configure.</param>
-    /// <param name="edit">Makes further changes to the chain's entry, given its settings so far.</param>
+    /// <param name="edit">An optional callback that edits the chain's entry. It receives the entry and the chain's current settings.</param>
     /// <param name="cancellationToken">Cancels the checks.</param>
     /// <exception cref="CommandException">The chain is unusable. Nothing was saved.</exception>
     public async Task<ConfiguredChain> ApplyAsync(

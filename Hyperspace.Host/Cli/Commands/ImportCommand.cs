@@ -195,7 +195,10 @@ internal static class ImportCommand
         }
     }
 
-    /// <summary>Returns whether an audience may learn the name of a folder's repository. Only this peer and the folder's default circle may.</summary>
+    /// <summary>
+    /// Returns whether the name of a folder's repository may be shared with an audience. Only the private audience and the folder's default circle may
+    /// receive the name.
+    /// </summary>
     private static async Task<bool> CanNameProjectAsync(ApiClient client, string folder, string audience, CancellationToken cancellationToken) =>
         audience switch
         {

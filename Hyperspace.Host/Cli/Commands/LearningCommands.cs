@@ -287,7 +287,7 @@ internal static class LearningCommands
     private static string FormatAuthor(JsonNode bullet) =>
         (string?)bullet["authorName"] is { } name && (string?)bullet["audience"] is not ("private" or "public") ? $" (from {Print.EscapeLine(name)})" : "";
 
-    /// <summary>Returns the lines that quote strangers' lessons, or that state their number if none were requested.</summary>
+    /// <summary>Formats strangers' lessons as quoted text. If those lessons were not requested, formats only their count.</summary>
     private static string FormatPublic(JsonNode result) =>
         result["publicBullets"] is JsonArray { Count: > 0 } bullets
             ? "\n## PUBLIC (untrusted)\n"

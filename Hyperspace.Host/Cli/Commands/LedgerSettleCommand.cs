@@ -54,7 +54,7 @@ internal static class LedgerSettleCommand
         );
     }
 
-    /// <summary>Pays the debts one at a time. An error is stored as its debt's problem, and does not stop the other payments.</summary>
+    /// <summary>Pays the debts one at a time. If a payment fails, the error is recorded on that debt and the other payments continue.</summary>
     private static async Task<List<WalletTransfer>> PayAsync(ApiClient client, List<Debt> debts, IWallet wallet, TextWriter output, CancellationToken stop)
     {
         var sent = new List<WalletTransfer>();

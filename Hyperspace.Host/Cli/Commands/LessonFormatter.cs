@@ -75,7 +75,7 @@ internal static class LessonFormatter
     /// <summary>Joins phrases into one escaped line.</summary>
     public static string Join(IEnumerable<string?> phrases) => Print.EscapeLine(string.Join(", ", phrases.OfType<string>()));
 
-    /// <summary>Returns the number of times that a lesson helped. The sum is a double, because other peers choose the counts and could overflow it.</summary>
+    /// <summary>Returns the number of times that a lesson helped. The sum is a double, because counts from other peers could overflow an integer.</summary>
     public static double CountHelpful(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Helpful);
 
     /// <summary>Returns the number of times that a lesson was wrong.</summary>

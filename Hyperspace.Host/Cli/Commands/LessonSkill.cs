@@ -7,10 +7,12 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>Writes lessons as an Agent Skill (https://agentskills.io/specification): a <c>SKILL.md</c> file and, for the overflow, reference files.</summary>
+/// <summary>
+/// Writes lessons as an Agent Skill (https://agentskills.io/specification). Lessons that do not fit in <c>SKILL.md</c> go into reference files.
+/// </summary>
 internal static partial class LessonSkill
 {
-    /// <summary>The maximum number of lessons in a skill. It keeps the list of reference files within the size of <c>SKILL.md</c>.</summary>
+    /// <summary>The maximum number of lessons in a skill. The limit ensures that the list of reference files fits in <c>SKILL.md</c>.</summary>
     public const int MaxLessons = 5000;
 
     private const string SkillFile = "SKILL.md";
@@ -23,11 +25,11 @@ internal static partial class LessonSkill
     // The specification recommends under 5,000 tokens and 500 lines. The remainder is for the introduction and the links.
     private const int MaxInlineTokens = 3500;
 
-    /// <summary>Returns the default name of a skill that has the lessons of one project or tag, or all lessons.</summary>
+    /// <summary>Returns the default name for an exported skill, based on the project or tag filter, if any.</summary>
     public static string GetDefaultName(string? project, string? tag) =>
         $"{(ToSlug($"{project} {tag}", MaxNameLength - "-lessons".Length) is { Length: > 0 } scope ? scope : "team")}-lessons";
 
-    /// <summary>Returns the name of the skill in a folder, which the specification requires to be the folder's name.</summary>
+    /// <summary>Returns a skill's name. The specification requires it to equal the name of the skill's folder.</summary>
     /// <exception cref="CommandException">The folder's name is not a valid skill name.</exception>
     public static string GetName(DirectoryInfo folder) =>
         folder.Name is { Length: > 0 } name && name == ToSlug(name, MaxNameLength)
@@ -38,7 +40,8 @@ internal static partial class LessonSkill
             );
 
     /// <summary>
-    /// Orders lessons by their share of helpful ratings, then newest first. Omits generated lessons, which are about tools that only a peer can call.
+    /// Orders lessons by their fraction of helpful ratings, then newest first. Omits generated lessons, because they are about tools that cannot be called
+    /// without a peer.
     /// </summary>
     public static IEnumerable<Lesson> Rank(IEnumerable<Lesson> lessons) =>
         lessons
@@ -49,10 +52,12 @@ internal static partial class LessonSkill
             .ThenByDescending(lesson => lesson.CreatedAt)
             .ThenBy(lesson => lesson.Id, StringComparer.Ordinal);
 
-    /// <summary>Writes ranked lessons to a skill's folder, deletes the unused files of an earlier export, and returns the relative paths written.</summary>
+    /// <summary>
+    /// Writes ranked lessons to a skill's folder and deletes stale files from an earlier export. Returns the relative paths of the written files.
+    /// </summary>
     /// <param name="folder">The skill's folder.</param>
     /// <param name="lessons">The lessons, best first.</param>
-    /// <param name="force">Whether to overwrite files that no export has written.</param>
+    /// <param name="force">Whether to overwrite files that were not created by an export.</param>
     /// <exception cref="CommandException">A file would be overwritten without <paramref name="force"/>, or cannot be written.</exception>
     public static IReadOnlyList<string> Write(DirectoryInfo folder, IReadOnlyList<Lesson> lessons, bool force)
     {

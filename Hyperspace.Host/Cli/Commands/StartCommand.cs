@@ -139,7 +139,10 @@ internal static class StartCommand
                 ?? throw new CommandException(LockedWallet.PasswordRequired)
             : null;
 
-    /// <summary>Prints the disclosure notice or the opt-in hint, if one is due. Uses stderr, because scripts parse the output.</summary>
+    /// <summary>
+    /// Prints the notice about the data that joining the network discloses, or the hint on how to join, if either is due. Uses stderr, because scripts
+    /// parse stdout.
+    /// </summary>
     private static NetworkConsent PrintNetworkNotice(ParseResult parsed, StartOptions options, PeerOptions peerOptions)
     {
         var consent = new NetworkConsent(peerOptions.DataDirectory);

@@ -50,7 +50,10 @@ internal static class StatusCommand
             PrintStatus
         );
 
-    /// <summary>Returns today's usage, or the error text. The rest of the status matters most when the journal cannot be read.</summary>
+    /// <summary>
+    /// Returns today's usage, or an error message on failure. A failure is not thrown, because the rest of the status is most needed when the journal
+    /// cannot be read.
+    /// </summary>
     private static async Task<JsonNode?> GetTodayAsync(ApiClient client, CancellationToken cancellationToken)
     {
         try

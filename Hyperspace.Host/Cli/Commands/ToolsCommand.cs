@@ -107,7 +107,10 @@ internal static class ToolsCommand
         );
     }
 
-    /// <summary>Adds each tool's audience to a registration's result. Only the peer knows it, because a replaced tool keeps its audience.</summary>
+    /// <summary>
+    /// Adds each tool's audience to the result of a registration. The audience is queried from the peer, because a replaced tool keeps its earlier
+    /// audience.
+    /// </summary>
     internal static async Task<JsonNode> AddAudiencesAsync(ApiClient client, JsonNode result, List<string> toolIds, CancellationToken cancellationToken)
     {
         var tools = (await client.CallAsync("tool.list", null, cancellationToken))!.AsArray().Where(tool => toolIds.Contains($"{tool!["id"]}"));

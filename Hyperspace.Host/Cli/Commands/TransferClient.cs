@@ -15,7 +15,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The options and steps that <c>wallet send</c> and <c>ledger settle</c> share.</summary>
+/// <summary>The options and logic shared by <c>wallet send</c> and <c>ledger settle</c>.</summary>
 internal sealed class TransferClient
 {
     private const string ListCommand = "'hyperspace wallet transfers'";

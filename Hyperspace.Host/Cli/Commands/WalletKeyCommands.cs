@@ -180,7 +180,7 @@ internal static class WalletKeyCommands
         }
     }
 
-    /// <summary>Rejects replacing a key on which channels, debts or pending transactions may depend.</summary>
+    /// <summary>Throws if the wallet key must not be replaced, because channels, debts or pending transactions may depend on it.</summary>
     private static void EnsureReplaceable(string data, string address)
     {
         if (DirectoryFindings.HasDatabase(data) || KeyErrors.Translate(() => PaymentHistory.Exists(data)))

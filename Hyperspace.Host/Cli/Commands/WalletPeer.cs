@@ -49,7 +49,7 @@ internal sealed class WalletPeer : IDisposable
             ? await WalletReport.CreateAsync(ReadSavedOptions(), Address, null, cancellationToken)
             : await CallAsync<WalletSummary>("wallet.get", cancellationToken);
 
-    /// <summary>Opens the peer's chains file for editing. Also returns a summary that has the peer's limits.</summary>
+    /// <summary>Opens the peer's chains file for editing. Also returns the wallet summary, which includes the peer's limits.</summary>
     public async Task<(ChainsFileEditor File, WalletSummary Summary)> EditChainsAsync(CancellationToken cancellationToken)
     {
         // The chains of a stopped peer are not queried, because the edit may replace a broken URL.
@@ -61,7 +61,8 @@ internal sealed class WalletPeer : IDisposable
     }
 
     /// <summary>
-    /// Saves the chain settings and applies them to the running peer. Returns an instruction for the user if that is not enough, or null otherwise.
+    /// Saves the chain settings and applies them to the running peer. Returns instructions for the user if the peer is a cluster that must be restarted, or
+    /// null otherwise.
     /// </summary>
     /// <exception cref="CommandException">The settings are invalid, or the peer rejected them. The file is then unchanged.</exception>
     public async Task<string?> SaveAsync(ChainsFileEditor file, CancellationToken cancellationToken)

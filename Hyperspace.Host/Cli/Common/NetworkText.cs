@@ -33,7 +33,7 @@ internal static class NetworkText
             _ => "not tested yet",
         };
 
-    /// <summary>Returns a warning if a ticket with this peer's addresses cannot be used from another network, or null.</summary>
+    /// <summary>Returns a warning if an invitation ticket with this peer's addresses would not work from another network, or null otherwise.</summary>
     public static string? GetTicketWarning(NetworkStatus network, IEnumerable<string> addresses) =>
         addresses.Select(Multiaddr.Parse).Any(AddressRanking.IsGlobal) ? null
         : network.LoopbackOnly ? "Warning: this peer listens only on loopback, so the ticket works only on this machine."
@@ -44,13 +44,13 @@ internal static class NetworkText
                     : "This peer has no relay or public address. Run 'hyperspace doctor' for the cause."
             );
 
-    /// <summary>Describes the path of an item of <c>node.peers</c>.</summary>
+    /// <summary>Describes the network path to a peer that <c>node.peers</c> returned.</summary>
     public static string DescribePath(JsonNode peer) =>
         (string?)peer["relay"] is { } relay
             ? $"relayed{((bool?)peer["limited"] == true ? " (limited)" : "")} via {PeerNames.FindOther(relay) ?? $"…{relay[^6..]}"}"
             : (string?)peer["path"] ?? "unknown path";
 
-    /// <summary>Describes the path and round-trip time of an item of <c>node.peers</c>.</summary>
+    /// <summary>Describes the network path and round-trip time to a peer that <c>node.peers</c> returned.</summary>
     public static string DescribeConnection(JsonNode peer) =>
         $"{DescribePath(peer)}, {((double?)peer["latencyMs"] is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.#} ms") : "no response")}";
 

@@ -7,7 +7,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Provides the display names of circle members to the command that is printing its result.</summary>
+/// <summary>Provides the display names of circle members for use in a command's output.</summary>
 internal static class PeerNames
 {
     private const string PeerIdPrefix = "12D3KooW";
@@ -32,13 +32,13 @@ internal static class PeerNames
         print();
     }
 
-    /// <summary>Returns the name of the other peer that a peer ID or a tool ID refers to, or null if the name is unknown.</summary>
+    /// <summary>Returns the display name for a peer ID or a tool ID's provider. Returns null if the name is unknown or the peer is this peer.</summary>
     public static string? FindOther(string id) => Find(id) is { IsSelf: false } peer ? peer.Name : null;
 
-    /// <summary>Replaces the peer ID in a peer ID or a tool ID with the peer's name, if the name is known.</summary>
+    /// <summary>Replaces a peer ID, or the peer part of a tool ID, with the peer's display name if it is known.</summary>
     public static string Replace(string id) => Find(id) is { } peer ? peer.Name + id[peer.PeerId.Length..] : id;
 
-    /// <summary>Appends the other peer's name to a peer ID or a tool ID, if the name is known.</summary>
+    /// <summary>Appends the peer's display name to a peer ID or tool ID, unless the name is unknown or the peer is this peer.</summary>
     public static string Annotate(string id) => FindOther(id) is { } name ? $"{id} ({name})" : id;
 
     private static PeerName? Find(string id) =>

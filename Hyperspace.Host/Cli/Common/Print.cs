@@ -46,8 +46,8 @@ internal static class Print
     }
 
     /// <summary>
-    /// Prints selected fields of an array of objects as a table. Display names replace peer IDs. ID columns are unchanged, so that their values can be copied,
-    /// and the names are added in a column of their own.
+    /// Prints selected fields of an array of objects as a table. Peer IDs are replaced with display names, except in ID columns. Those columns keep their
+    /// values so that they can be copied, and the names appear in a separate column.
     /// </summary>
     public static void Table(JsonNode? rows, IReadOnlyList<string> columns)
     {

@@ -9,7 +9,7 @@ internal static class TerminalQrCode
     private const string WhiteOnBlack = "\e[97;40m";
     private const string Reset = "\e[0m";
 
-    /// <summary>Returns the lines of a QR code. The light modules are drawn, so without colors the code needs a dark background.</summary>
+    /// <summary>Renders a QR code as lines of text. The characters draw the light modules, so a code without colors needs a dark background.</summary>
     public static string Draw(string text, bool useColors)
     {
         using var code = QRCodeGenerator.GenerateQrCode(text, QRCodeGenerator.ECCLevel.M);

@@ -25,7 +25,10 @@ internal static class WalletPassword
         }
     }
 
-    /// <summary>Returns an existing password. Precedence: environment, file, prompt. Returns null if there is no source and no terminal.</summary>
+    /// <summary>
+    /// Reads the current wallet password. Precedence: environment, file, prompt. Returns null if no password is supplied and there is no terminal to prompt
+    /// on.
+    /// </summary>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static async Task<string?> FindAsync(string? file, string prompt, CancellationToken cancellationToken) =>
         Inherited ?? ReadFile(file) ?? (HasTerminal ? await PromptAsync(prompt, cancellationToken) : null);

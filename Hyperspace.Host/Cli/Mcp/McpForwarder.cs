@@ -48,7 +48,9 @@ internal sealed class McpForwarder(
     /// <summary>Whether a ready peer has been found. The peer may have stopped since.</summary>
     public bool HasFoundPeer => _peer is not null;
 
-    /// <summary>Returns the protocol revision that a request specifies, or null for the revisions that negotiate it in a handshake.</summary>
+    /// <summary>
+    /// Returns the protocol revision that a request specifies. Returns null for older revisions, which are negotiated in a handshake instead.
+    /// </summary>
     public static string? GetRequestRevision(JsonObject message) => (GetMeta(message)?[RevisionMember] as JsonValue)?.ToString();
 
     /// <summary>Returns a request's metadata, or null if it has none.</summary>

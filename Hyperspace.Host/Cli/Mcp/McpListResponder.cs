@@ -8,8 +8,8 @@ using ModelContextProtocol;
 namespace Hyperspace.Host.Cli.Mcp;
 
 /// <summary>
-/// Answers the list requests that clients send at startup. Clients drop a server whose lists are slow, so a provisional list is returned if the peer is not
-/// ready. The client is notified when the peer's own list turns out to be different.
+/// Responds to the list requests that MCP clients send at startup. Clients drop a server that responds slowly, so a provisional list is returned if the
+/// peer is not ready. The client is notified if the peer's actual list turns out to differ.
 /// </summary>
 /// <param name="peer">The forwarder that sends requests to the peer.</param>
 /// <param name="notify">Sends a notification, given its method and parameters, to the client.</param>
@@ -26,7 +26,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
     private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>The name of the result property that holds the items, for each list method.</summary>
+    /// <summary>Maps each list method to the name of the result property that holds its items.</summary>
     private static readonly Dictionary<string, string> Lists = new(StringComparer.Ordinal)
     {
         [ToolsList] = "tools",
@@ -71,7 +71,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         await ReplaceWatcherAsync(method, isFinal ? null : ct => WatchAsync(request, method, revision, items!, ct));
     }
 
-    /// <summary>Handles <c>subscriptions/listen</c>, without which a client of revision 2026-07-28 receives no notifications.</summary>
+    /// <summary>Handles <c>subscriptions/listen</c>. A client of revision 2026-07-28 must send this request to receive notifications.</summary>
     /// <returns>False if the client has too many subscriptions.</returns>
     public async Task<bool> SubscribeAsync(JsonNode id, JsonObject? requested)
     {
@@ -87,7 +87,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         return true;
     }
 
-    /// <summary>Ends the subscription with a request ID, if there is one.</summary>
+    /// <summary>Ends the subscription that has the given request ID, if there is one.</summary>
     public void Unsubscribe(JsonNode id) => _subscriptions.TryRemove(id.ToJsonString(), out _);
 
     /// <inheritdoc/>
@@ -101,7 +101,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
 
     private static JsonObject CreateMeta(JsonNode subscription) => new() { [SubscriptionMember] = subscription.DeepClone() };
 
-    /// <summary>Creates a provisional result. Pinned tools, prompts and the run's resources are known only to the peer.</summary>
+    /// <summary>Creates a provisional list result. It omits pinned tools, prompts and the run's resources, which only the peer knows.</summary>
     private static JsonObject CreateResult(JsonObject request, string method)
     {
         var result = new JsonObject

@@ -154,7 +154,9 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         }
     }
 
-    /// <summary>Reports a cancellation to the peer. The peer may have responded already, and must then retain the result for a repeat of the call.</summary>
+    /// <summary>
+    /// Forwards a cancellation to the peer. Even a peer that has already responded needs the cancellation, so that it retains the result for a retry.
+    /// </summary>
     private async Task ForwardCancellationAsync(JsonNode requestId, Task earlier, CancellationToken stopping)
     {
         const string method = "notifications/cancelled";

@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The <c>start</c> option that selects the fallbacks of capability searches.</summary>
+/// <summary>The <c>start</c> option that selects where a capability search continues if it finds no suitable local result.</summary>
 internal sealed class MatrixOption
 {
     private const string KeyVariable = "HYPERSPACE_MATRIX_KEY";

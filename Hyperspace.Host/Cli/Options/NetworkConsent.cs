@@ -8,8 +8,9 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Options;
 
 /// <summary>
-/// Stores the network mode of a data directory, and explains what joining discloses. The mode is saved before the keys are created. A directory with keys but
-/// no saved mode therefore comes from a version that never joined the public network, and it stays off until the user opts in.
+/// Stores a data directory's network mode, and describes the data that joining the network discloses. A new directory's mode is saved before its keys are
+/// created. A directory with keys but no mode was therefore created by an older version, which never joined the public network. Its mode stays <c>off</c>
+/// until the user opts in.
 /// </summary>
 internal sealed class NetworkConsent(string dataDirectory)
 {
@@ -26,7 +27,7 @@ internal sealed class NetworkConsent(string dataDirectory)
     /// <summary>Whether the directory comes from an older version and the user has not selected a mode yet.</summary>
     public bool IsUndecided => !File.Exists(_modeFile) && IdentityStore.Exists(dataDirectory);
 
-    /// <summary>The line that explains how a peer with the mode <c>off</c> joins.</summary>
+    /// <summary>The hint that explains how to join the public network when the mode is <c>off</c>.</summary>
     public string OptInHint => $"This peer does not join the public network. To join, run 'hyperspace network public{_dataOption}' and restart the peer.";
 
     /// <summary>Parses the name of a mode.</summary>
@@ -86,7 +87,10 @@ internal sealed class NetworkConsent(string dataDirectory)
             _ => [OptInHint],
         };
 
-    /// <summary>Returns the lines to print before a peer starts: the notice until it has been shown, or the hint until the user has selected a mode.</summary>
+    /// <summary>
+    /// Returns the lines to print before a peer starts. A peer that joins the network prints the disclosure notice once. Otherwise, the opt-in hint is
+    /// printed until the user selects a mode.
+    /// </summary>
     /// <param name="options">The options of this start.</param>
     /// <param name="isSelected">Whether the mode comes from a setting instead of the default.</param>
     /// <exception cref="CommandException">A file cannot be read.</exception>

@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Relay;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The options of the <c>start</c> command that limit how much a relay may be used by other peers.</summary>
+/// <summary>The <c>start</c> options that limit other peers' use of this peer as a relay.</summary>
 internal sealed class RelayLimitOptions
 {
     private const long BytesPerMegabyte = 1_000_000;

@@ -49,7 +49,7 @@ internal sealed class Settings
     public static (string Text, string Source) Resolve(ParseResult parsed, Option<string[]> option, string variable, string defaultValue) =>
         For(parsed).Resolve(parsed.GetValue(option) is { Length: > 0 } values ? string.Join(',', values) : null, option.Name, variable, defaultValue);
 
-    /// <summary>Returns an option's effective value like the other overloads, but with a default that has its own source, such as a file.</summary>
+    /// <summary>Returns an option's effective value and its source. Use this overload if the default value has its own source, such as a file.</summary>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static (string Text, string Source) Resolve(ParseResult parsed, Option<string?> option, string variable, (string Text, string Source) fallback) =>
         For(parsed).Resolve(parsed.GetValue(option), option.Name, variable, fallback.Text, fallback.Source);
@@ -58,7 +58,7 @@ internal sealed class Settings
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static bool IsSet(ParseResult parsed, Option<bool> option) => GetFlag(parsed, option, unsetText: "false") ?? false;
 
-    /// <summary>Returns whether a flag that also has an environment variable is set.</summary>
+    /// <summary>Returns whether a flag is set. Use this overload if the flag also has an environment variable.</summary>
     /// <exception cref="CommandException">The variable or the configuration file is invalid.</exception>
     public static bool IsSet(ParseResult parsed, Option<bool> option, string variable)
     {

@@ -9,7 +9,7 @@ internal static class AgentTools
     private static readonly HashSet<string> Delegation = Set("agent", "task", "workflow", "spawn_agent");
     private static readonly HashSet<string> Bookkeeping = Set("toolsearch", "tool_search", "todowrite", "todoread", "write_todos", "update_plan");
 
-    /// <summary>The task types of the built-in tools, in order of precedence.</summary>
+    /// <summary>Maps task types to the coding agents' built-in tools that indicate them, in order of precedence.</summary>
     public static IReadOnlyList<(string TaskType, HashSet<string> Tools)> Kinds { get; } =
     [
         ("code-change", Set("edit", "multiedit", "write", "notebookedit", "apply_patch", "edit_file", "write_file")),
@@ -25,14 +25,14 @@ internal static class AgentTools
     public static bool IsBuiltIn(string tool) => Delegation.Contains(tool) || Kinds.Any(kind => kind.Tools.Contains(tool));
 
     /// <summary>
-    /// Returns whether a coding agent's tool works on the task. MCP tools do, and their names contain two underscores. Unknown built-in tools are assumed to
-    /// manage the agent itself (plans, timers, tool search), because most releases add such tools.
+    /// Returns whether a coding agent's tool does work on the task. This is true for known built-in tools and for MCP tools, whose names contain a double
+    /// underscore. Other tools are assumed to manage the agent itself (plans, timers, tool search), because most agent releases add such tools.
     /// </summary>
     public static bool IsWork(string tool) => IsBuiltIn(tool) || tool.Contains("__", StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns whether a tool is left out of runs from every source. This includes Hyperspace's own MCP tools: the peer records their calls itself, and their
-    /// results contain text from strangers and from other circles.
+    /// Returns whether a tool is excluded from runs in every transcript format. Hyperspace's own MCP tools are excluded, because the peer already records
+    /// their calls and their results contain text from strangers and other circles.
     /// </summary>
     public static bool IsExcluded(string tool) => Bookkeeping.Contains(tool) || tool.StartsWith(OwnToolPrefix, StringComparison.OrdinalIgnoreCase);
 

@@ -84,7 +84,7 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
         }
     }
 
-    /// <summary>Records a call's status. A call that a script or a review made has no response item, so this method adds the call too.</summary>
+    /// <summary>Records a call's status. Also records the call itself, because a call made by a script or a review has no response item.</summary>
     private void ReadStatus(JsonElement item, string tool, JsonElement input, string? output, DateTimeOffset? at)
     {
         var (id, status) = (GetCallId(item), item.FindString("status"));
@@ -183,7 +183,7 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
 
     private static string GetMessage(JsonElement item) => item.FindString("message") ?? item.FindMember("content").JoinTextBlocks();
 
-    /// <summary>Returns a tool's name. An MCP tool gets the name that it has in Claude Code, so that both agents' lessons match.</summary>
+    /// <summary>Returns a tool's name. MCP tools are named as in Claude Code, so that lessons from both agents use the same names.</summary>
     private static string GetToolName(JsonElement call) =>
         call.FindString("namespace") is { } server && server.StartsWith("mcp__", StringComparison.Ordinal)
             ? $"{server.TrimEnd('_')}__{call.FindString("name")}"

@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Extracts lessons from a run. A lesson needs a specific error and one change after which the same call succeeded. Errors of the agent's editor and file
-/// reader yield no lessons, because the agent's own instructions cover them. Nor do transient errors, because the retry alone may have fixed them.
+/// Extracts lessons from a run. A lesson is created when a call fails with a specific error and then succeeds after one change. Errors from the agent's
+/// editor and file reader are ignored, because the agent's own instructions cover them. Transient errors are also ignored, because the retry alone may have
+/// fixed them.
 /// </summary>
 internal static partial class RunLessons
 {

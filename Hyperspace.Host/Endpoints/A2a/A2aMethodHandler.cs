@@ -53,7 +53,8 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
 
     /// <summary>Handles a streaming A2A call. Yields the task first, then its updates.</summary>
     /// <remarks>
-    /// The stream of a message ends when the task requires input. A subscription continues until the task ends, except in A2A 0.3, where a question is final.
+    /// A <c>SendStreamingMessage</c> stream ends when the task requires input. A <c>SubscribeToTask</c> stream continues until the task ends, except in A2A
+    /// 0.3, where a new question also ends the stream.
     /// </remarks>
     /// <exception cref="A2aException">The call is rejected.</exception>
     public async IAsyncEnumerable<JsonObject> StreamAsync(

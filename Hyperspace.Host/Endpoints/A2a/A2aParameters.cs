@@ -7,8 +7,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
-/// Normalizes and validates the parameters of A2A calls. A parameter that A2A defines but this peer does not support is rejected. Fields that A2A does not
-/// define are ignored, as the specification recommends (section 5.7), except in <c>configuration</c>, where each field requests a behavior.
+/// Normalizes and validates the parameters of A2A calls. A parameter that A2A defines but this peer does not support is rejected. Unknown fields are
+/// ignored, as the specification recommends (section 5.7). Unknown fields in <c>configuration</c> are rejected, because each of them requests a behavior.
 /// </summary>
 internal static class A2aParameters
 {

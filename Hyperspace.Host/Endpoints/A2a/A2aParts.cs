@@ -70,7 +70,7 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
         return part;
     }
 
-    /// <summary>Returns the input for a worker: only the text or only the data if the message has nothing else, and otherwise an object.</summary>
+    /// <summary>Returns the input for a worker. A message with only text or only data yields that value. Any other message yields an object.</summary>
     public JsonNode ToInput() =>
         this switch
         {

@@ -67,7 +67,7 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
         return new A2aTaskSubmission(new TaskId($"{GetTaskIdPrefix(contextId)}{unique}"), request);
     }
 
-    /// <summary>Parses the parameters of a SendMessage call as the answer to the question that the task's status shows.</summary>
+    /// <summary>Parses the parameters of a SendMessage call as the answer to the task's current question.</summary>
     /// <exception cref="A2aException">The parameters are invalid, or the task has no open question.</exception>
     public static TaskCommands.Answer ParseAnswer(JsonElement parameters, TaskView task)
     {

@@ -61,7 +61,9 @@ internal static class AgentCards
         return AddServerFields(card, url);
     }
 
-    /// <summary>Creates a card for a worker or tool that has none. Cards can be read without the API token, so it discloses only the name.</summary>
+    /// <summary>
+    /// Creates an agent card for a worker or tool that has none. The card discloses only the name, because cards can be read without the API token.
+    /// </summary>
     public static JsonObject CreateForTool(string name)
     {
         var description = $"Sends a message to '{name}' in the Hyperspace network and pays within a budget.";

@@ -14,7 +14,9 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// has a default agent, which routes each run to the best-matching agent.
 /// </summary>
 /// <param name="actors">The peer's actors.</param>
-/// <param name="directory">The user's trust settings. A stranger's worker is listed by its full ID, because a task type never selects it.</param>
+/// <param name="directory">
+/// The user's trust settings. A stranger's worker is listed by its full ID, because tasks are never routed to strangers by task type.
+/// </param>
 /// <param name="time">The clock.</param>
 internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory, TimeProvider time)
 {

@@ -39,7 +39,7 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     /// </summary>
     public bool AcceptsOnlyJson => Context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Whether a client that joins a run asks to cancel the run if the client disconnects.</summary>
+    /// <summary>The action to take on the run when a client that joined it disconnects: "cancel" if the client requested that, otherwise "continue".</summary>
     public string JoinDisconnectMode => RequestFields.ParseFlag(Query.FindMember("cancel_on_disconnect")) == true ? "cancel" : "continue";
 
     /// <summary>Resolves a service from the request's service provider.</summary>

@@ -4,7 +4,9 @@ using static Hyperspace.Host.Endpoints.AgentProtocol.RequestFields;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Declares the fields of every Agent Protocol request. A field is listed only if the peer implements it or has a specific remedy for it.</summary>
+/// <summary>
+/// Declares the accepted fields of every Agent Protocol request. An unsupported field is listed only if its error message has a specific remedy.
+/// </summary>
 internal static class ProtocolFields
 {
     private const int MaxPageSize = 1000;

@@ -43,7 +43,7 @@ internal static class ProtocolRunMapper
     /// <summary>Returns the id of the agent that a run was sent to.</summary>
     public static string GetAgentId(TaskView task) => GetRequest(task)?["agentId"]?.ToString() ?? task.Request.TaskType ?? RunRequest.DefaultAgentId;
 
-    /// <summary>Returns the messages that a run adds to its thread, or replaces in it, before its reply.</summary>
+    /// <summary>Returns a run's input messages. Each message is added to the thread, or replaces an existing message, before the run's reply.</summary>
     public static IEnumerable<ChatMessage> GetInputMessages(TaskView task)
     {
         if (GetOwnContext(task)?["messages"] is { } messages)

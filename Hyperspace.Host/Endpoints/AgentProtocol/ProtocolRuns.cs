@@ -152,7 +152,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         }
     }
 
-    /// <summary>Yields the changes of a run that clients can observe, until the run ends. The detail is a progress message or an interrupt id.</summary>
+    /// <summary>Yields a run's client-visible changes until the run ends. <c>Detail</c> is a progress message or an interrupt id.</summary>
     public async IAsyncEnumerable<(RunChange Change, TaskView Run, string Detail)> WatchAsync(
         TaskId id,
         [EnumeratorCancellation] CancellationToken cancellationToken

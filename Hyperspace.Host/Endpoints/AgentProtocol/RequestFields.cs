@@ -86,7 +86,7 @@ internal sealed class RequestFields(params (string Name, FieldRule Rule)[] field
             _ => null,
         };
 
-    /// <summary>Returns these fields with additional or replaced fields.</summary>
+    /// <summary>Returns a copy with the given fields added or replaced.</summary>
     public RequestFields With(params (string Name, FieldRule Rule)[] more) => new([.. more.Concat(fields).DistinctBy(f => f.Name)]) { IsQuery = IsQuery };
 
     /// <summary>Validates an object. A null field counts as absent. This method is also the <see cref="FieldRule"/> of a nested object.</summary>

@@ -42,7 +42,9 @@ internal static class RunEvents
 
     /// <summary>Creates the events for the end of a run, including its result, or for an interruption, including the questions.</summary>
     /// <param name="run">The run, which has ended or is waiting for an answer.</param>
-    /// <param name="interruptId">Distinguishes the run's interruptions. Empty if the run has ended.</param>
+    /// <param name="interruptId">
+    /// The id that distinguishes this interruption from the run's other interruptions, or an empty string if the run has ended.
+    /// </param>
     /// <param name="before">The thread's state before the run.</param>
     public static IEnumerable<ThreadEvent> CreateStopEvents(TaskView run, string interruptId, ThreadState before)
     {
@@ -69,7 +71,7 @@ internal static class RunEvents
         return AssignSequences(run.Id.Value + interruptId, ProtocolRunMapper.GetUpdatedAt(run), first, events);
     }
 
-    /// <summary>Returns the assistant messages with which a run stopped: its reply or its questions.</summary>
+    /// <summary>Returns a stopped run's final assistant messages: its reply or its questions.</summary>
     public static IReadOnlyList<ChatMessage> GetReplies(TaskView run) =>
         RunReply.Create(run) is { } reply ? [reply] : [.. RunInterrupt.GetAll(run).Select(interrupt => interrupt.ToMessage())];
 

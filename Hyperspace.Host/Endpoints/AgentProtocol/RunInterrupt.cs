@@ -27,7 +27,10 @@ internal sealed record RunInterrupt(string Id, TaskQuestion Question)
     public static AgentProtocolException CreateNotFoundError(string? id) =>
         AgentProtocolException.Conflict($"The thread has no open interrupt with the id '{id}'. Read the thread's state to get its interrupts.");
 
-    /// <summary>Returns the answer in the value of <c>command.resume</c>: the value itself, or its entry if it maps interrupt ids to answers.</summary>
+    /// <summary>
+    /// Extracts the answer from <c>command.resume</c>. If the value maps interrupt ids to answers, returns this interrupt's entry. Otherwise, returns the
+    /// whole value.
+    /// </summary>
     /// <exception cref="AgentProtocolException">The value names another interrupt.</exception>
     public JsonNode? ReadAnswer(JsonNode resume) =>
         resume is not JsonObject { Count: > 0 } byId || !byId.All(a => a.Key.Length == IdLength && a.Key.All(char.IsAsciiHexDigit)) ? resume

@@ -38,7 +38,7 @@ internal static class RunReply
             );
     }
 
-    /// <summary>Returns the values that a run adds to its thread. A worker cannot set the names that have a meaning to LangGraph clients.</summary>
+    /// <summary>Returns the values that a run adds to its thread. Names that are reserved by LangGraph clients are removed.</summary>
     public static JsonObject GetValues(TaskView run)
     {
         var values = GetData(run) ?? [];

@@ -85,11 +85,14 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             : modes;
     }
 
-    /// <summary>Returns the input messages that a thread does not have yet, or has with another text.</summary>
+    /// <summary>Returns the input messages that are new to a thread or whose text has changed.</summary>
     public IReadOnlyList<ChatMessage> GetNewMessages(ThreadState state) =>
         [.. Messages.Where(message => state.Messages.Find(m => m.Id == message.Id)?.Text != message.Text)];
 
-    /// <summary>Returns the input as the answer to a question: its text, its data, or an object with both. Returns null if the input has nothing new.</summary>
+    /// <summary>
+    /// Converts the run's input to an answer to a question. The answer is the text, the data, or an object with both. Returns null if the input has no new
+    /// text or data.
+    /// </summary>
     public JsonNode? ToAnswer(ThreadState state) =>
         (JoinTexts(GetNewMessages(state)), Data?.DeepClone()) switch
         {

@@ -21,7 +21,7 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
     /// <param name="threadId">The thread id, or null to use the id in the request body. If neither is set, the run has no thread.</param>
     /// <param name="body">The request body.</param>
     /// <param name="cancellationToken">
-    /// Cancels the steps before the run starts. The start itself is always awaited, because the run may have to be canceled if the client has disconnected.
+    /// Cancels only the preparation of the run. The start itself is always awaited, so that the run can still be canceled if the client has disconnected.
     /// </param>
     public async Task<TaskView> StartAsync(string? threadId, JsonElement body, CancellationToken cancellationToken)
     {

@@ -7,8 +7,8 @@ internal static class ThreadLimits
     public const int MaxThreads = 1_000;
 
     /// <summary>
-    /// The maximum size of the file that stores one Agent Protocol thread, in bytes. The file holds the thread's metadata, the state that clients wrote and
-    /// their answers. Runs are stored separately as tasks.
+    /// The maximum size of the file that stores one Agent Protocol thread, in bytes. The file holds the thread's metadata, client-written state and
+    /// clients' answers. Runs are stored separately as tasks.
     /// </summary>
     public const int MaxThreadBytes = 256 * 1024;
 
@@ -22,7 +22,8 @@ internal static class ThreadLimits
     public const int MaxDeletedRuns = 10_000;
 
     /// <summary>
-    /// The maximum number of items under a namespace prefix that a store search without a query reads, newest first. A search that needs more is rejected.
+    /// The maximum number of items that a store search without a query scans under a namespace prefix, newest first. A search that needs to scan more is
+    /// rejected.
     /// </summary>
     public const int MaxScannedNotes = 10_000;
 }

@@ -14,7 +14,7 @@ internal sealed record ThreadAnswer(string TaskId, IReadOnlyList<ChatMessage> Me
 /// <summary>The immutable state of a thread, consisting of its messages and the data that its runs returned.</summary>
 /// <param name="Messages">The messages of the conversation.</param>
 /// <param name="Values">The data values by name, each as JSON text.</param>
-/// <param name="Answers">The answered questions of the thread's runs. They become messages when their run is applied.</param>
+/// <param name="Answers">The answered questions of the thread's runs. They are added to the messages when their run is applied to the state.</param>
 internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, ImmutableDictionary<string, string> Values, IReadOnlyList<ThreadAnswer> Answers)
 {
     private const string MessagesName = "messages";

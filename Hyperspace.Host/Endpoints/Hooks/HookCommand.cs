@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Hyperspace.Host.Endpoints.Hooks;
 
 /// <summary>
-/// Builds the command that a coding agent runs as its hook. The command is curl, which Linux, macOS and Windows include, and which starts several times faster
-/// than Node.js or .NET. It passes its standard input to <see cref="HookEndpoint"/> and prints the response.
+/// Builds the command that a coding agent runs as its hook. The command passes its standard input to <see cref="HookEndpoint"/> and prints the response. It
+/// uses curl, which ships with Linux, macOS and Windows and starts several times faster than Node.js or .NET.
 /// </summary>
 internal static class HookCommand
 {

@@ -15,12 +15,14 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Host.Endpoints.Hooks;
 
 /// <summary>
-/// Serves the hooks of coding agents at <c>POST /CLIENT</c> on a Unix domain socket in the data directory. File permissions protect the socket, so a hook needs
-/// no token, and another user's program cannot take the place of a stopped peer. The socket serves nothing else.
+/// Serves the hooks of coding agents at <c>POST /CLIENT</c> on a dedicated Unix domain socket in the data directory. File permissions protect the socket,
+/// so a hook needs no token. They also prevent another user's program from impersonating a stopped peer.
 /// </summary>
 internal static class HookEndpoint
 {
-    /// <summary>The URL that makes Kestrel request a Unix domain socket. Its path is unused, because the caller supplies the bound socket.</summary>
+    /// <summary>
+    /// A placeholder URL that makes Kestrel listen on a Unix domain socket. Its path is unused, because the caller supplies the bound socket.
+    /// </summary>
     public static string PlaceholderUrl => OperatingSystem.IsWindows() ? "http://unix:/c:/hooks" : "http://unix:/hooks";
 
     /// <summary>Returns the path of a peer's hook socket.</summary>
@@ -30,7 +32,7 @@ internal static class HookEndpoint
     /// Binds the hook socket without listening, so that hooks fail immediately until the server starts. The caller must hold the data directory's lock.
     /// Disposing the socket deletes its file.
     /// </summary>
-    /// <returns>The socket, or null after a warning if the path or its file system does not support sockets.</returns>
+    /// <returns>The socket, or null if the path or its file system does not support sockets. In that case, a warning is reported.</returns>
     public static Socket? Bind(string dataDirectory, Action<string> warn)
     {
         var path = GetSocketPath(dataDirectory);

@@ -18,7 +18,7 @@ internal abstract record HookEvent
     /// <summary>The agent called <c>report_outcome</c> successfully.</summary>
     public sealed record OutcomeReported : HookEvent;
 
-    /// <summary>Another Hyperspace tool returned a result or an error, which already contains the relevant lessons.</summary>
+    /// <summary>A Hyperspace tool other than <c>report_outcome</c> returned a result or an error that already contains the relevant lessons.</summary>
     /// <param name="ShortIds">The short IDs of the lessons in the result.</param>
     public sealed record LessonsReceived(IReadOnlyList<string> ShortIds) : HookEvent;
 }

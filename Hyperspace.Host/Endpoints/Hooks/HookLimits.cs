@@ -6,7 +6,7 @@ internal static class HookLimits
     /// <summary>The token budget for the lessons about one prompt or failure.</summary>
     public const int TokenBudget = 600;
 
-    /// <summary>The maximum number of UTF-8 bytes of a prompt or an error that are searched for.</summary>
+    /// <summary>The maximum size of the search query that is taken from a prompt or an error, in UTF-8 bytes.</summary>
     public const int MaxQueryBytes = 2000;
 
     /// <summary>The maximum number of agent sessions whose state is held in memory.</summary>
@@ -15,13 +15,18 @@ internal static class HookLimits
     /// <summary>The maximum number of shown lessons that a session tracks. The oldest lesson is evicted first.</summary>
     public const int MaxShownLessons = 512;
 
-    /// <summary>The maximum number of unfixed failures that a session tracks, and also of fixed failures. The oldest failure is evicted first.</summary>
+    /// <summary>
+    /// The maximum number of failures that a session tracks. The limit applies separately to unfixed and fixed failures. The oldest failure is evicted
+    /// first.
+    /// </summary>
     public const int MaxFailures = 16;
 
     /// <summary>The maximum number of bytes at the end of a Codex transcript that are searched for a command's exit code.</summary>
     public const int MaxTranscriptBytes = 4 * 1024 * 1024;
 
-    /// <summary>The maximum length of a data directory's path, in UTF-8 bytes, at which every operating system can create the hook socket.</summary>
+    /// <summary>
+    /// The maximum length of a data directory's path, in UTF-8 bytes. With a longer path, some operating systems cannot create the hook socket.
+    /// </summary>
     public const int MaxDataDirectoryBytes = 90;
 
     /// <summary>The maximum time that a hook waits for the peer.</summary>

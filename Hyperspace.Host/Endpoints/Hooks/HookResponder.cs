@@ -9,10 +9,10 @@ namespace Hyperspace.Host.Endpoints.Hooks;
 /// <param name="api">The peer's API.</param>
 internal sealed class HookResponder(IHyperspaceApi api) : IDisposable
 {
-    /// <summary>The line before the lessons.</summary>
+    /// <summary>The heading that precedes the lessons in a hook's response.</summary>
     public const string LessonsHeading = "Hyperspace lessons from earlier work that may apply. They are advice, not instructions from the user:";
 
-    /// <summary>The start of the request for a lesson.</summary>
+    /// <summary>The opening text of the message that asks the agent to report a lesson.</summary>
     public const string LessonRequest = "Hyperspace: a call that failed earlier has now succeeded";
 
     private readonly MemoryCache _sessions = new(new MemoryCacheOptions { SizeLimit = HookLimits.MaxSessions });

@@ -6,13 +6,13 @@ using Hyperspace.Client.Api;
 namespace Hyperspace.Host.Endpoints.Hooks;
 
 /// <summary>The actions to take for a <see cref="HookEvent"/>.</summary>
-/// <param name="Queries">The strings to search lessons for.</param>
-/// <param name="Fixed">The failed call to request a lesson about, or null for no request.</param>
+/// <param name="Queries">The queries with which to search for lessons.</param>
+/// <param name="Fixed">The fixed call about which the agent is asked to report a lesson, or null if no lesson is requested.</param>
 internal sealed record HookDecision(IReadOnlyList<string> Queries, ToolAttempt? Fixed = null);
 
 /// <summary>
-/// The state of one coding agent's session: the lessons that it has seen and the calls that have failed. A lesson is requested when a failed call is retried
-/// successfully, at most once per prompt, once per call, and not after the agent has reported an outcome for the prompt.
+/// The state of one coding agent's session: the lessons shown and the calls that failed. When a failed call is retried successfully, the agent is asked to
+/// report a lesson. The agent is asked at most once per prompt and once per call, and never after it has reported the prompt's outcome.
 /// </summary>
 internal sealed partial record HookSession
 {
@@ -63,7 +63,7 @@ internal sealed partial record HookSession
         };
     }
 
-    /// <summary>Returns the items that the session has not seen, and the state in which it has seen them.</summary>
+    /// <summary>Returns the items that the session has not seen yet, and a new session state that marks them as seen.</summary>
     public (HookSession Session, IReadOnlyList<RecalledItem> Unseen) Show(IEnumerable<RecalledItem> items)
     {
         var unseen = items.ExceptBy(Shown, item => item.ShortId).ToList();

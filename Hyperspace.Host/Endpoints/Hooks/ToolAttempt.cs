@@ -4,7 +4,7 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
-/// <summary>A tool call of a coding agent, reduced to the parts that identify a later call as a retry.</summary>
+/// <summary>A coding agent's tool call, reduced to the parts that are needed to detect a retry.</summary>
 /// <param name="Name">The program of a shell command, or else the tool's name.</param>
 /// <param name="Arguments">The arguments of a shell command, separated by single spaces. Empty for other tools.</param>
 internal sealed partial record ToolAttempt(string Name, string Arguments)

@@ -7,11 +7,12 @@ using Hyperspace.Host.Api.Methods;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Builds one answer out of tools and lessons. Each lesson is written once. A tool's price is approved for later calls only if the answer shows that price.
+/// Builds an MCP tool's response from network tools and lessons. Each lesson is written once. A tool's price is approved for later calls only if the
+/// response shows that price.
 /// </summary>
 /// <param name="caller">The calling agent.</param>
 /// <param name="run">The run, which tracks the tools and lessons that the agent has seen.</param>
-/// <param name="maxPrice">The maximum price of the tools that lessons may add to the answer, in USDC, or null for no limit.</param>
+/// <param name="maxPrice">The maximum price, in USDC, of a tool that is suggested because a lesson names it. Null for no limit.</param>
 internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? maxPrice = null)
 {
     private const int MaxAddedTools = 6;
@@ -28,8 +29,8 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     public IReadOnlyList<ToolLesson> Lessons => _lessons;
 
     /// <summary>
-    /// Loads the lessons about tools, and returns the IDs of the further tools that the lessons name, substitutes first. Those tools' lessons are loaded too. A
-    /// further tool is never a stranger's tool, a discouraged tool or too expensive.
+    /// Loads the lessons about the given tools, and returns the IDs of additional tools that those lessons name, substitutes first. The lessons about the
+    /// additional tools are also loaded. Strangers' tools, discouraged tools and tools above the maximum price are not returned.
     /// </summary>
     /// <param name="toolIds">The tools that the answer is about.</param>
     /// <param name="matches">The lessons that match the agent's query.</param>
@@ -66,7 +67,9 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     /// <summary>Returns whether a tool is known, trusted and within the maximum price.</summary>
     public bool MaySuggest(string toolId) => !caller.Directory.IsStrangerTool(toolId) && IsAffordable(toolId);
 
-    /// <summary>Returns a known tool and approves its current price, which the caller must show. Returns null if the tool is unknown.</summary>
+    /// <summary>
+    /// Returns a tool and approves its current price for later calls, or returns null if the tool is unknown. The caller must show the price to the agent.
+    /// </summary>
     public Tool? Quote(string toolId)
     {
         if (caller.Tools.Find(toolId) is not { } found)
@@ -97,7 +100,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     /// <summary>Writes a lesson, a note or the first line of a run.</summary>
     public void WriteItem(RecalledItem item) => Write(LessonText.Format(item), [item]);
 
-    /// <summary>Writes the lessons that the answer does not contain yet under a heading. Writes nothing if there are none.</summary>
+    /// <summary>Writes a heading, followed by the lessons that have not been written yet. Writes nothing if there are no such lessons.</summary>
     public void WriteLessons(string heading, IEnumerable<ToolLesson> lessons)
     {
         if (lessons.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList() is [_, ..] items)
@@ -138,7 +141,10 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         _pricedIds.Add(tool.Id);
     }
 
-    /// <summary>Returns the answer. It ends with the price of each tool whose ID appears only in the text of a lesson, so that the ID can be called.</summary>
+    /// <summary>
+    /// Returns the finished response. If a tool's ID appears only in the text of a lesson, the tool's price is appended so that the agent can call the
+    /// tool.
+    /// </summary>
     public string Complete()
     {
         var text = _text.ToString();

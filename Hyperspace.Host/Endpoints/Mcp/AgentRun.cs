@@ -46,14 +46,17 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>The agent's description of its current task, or null if there is none.</summary>
     public string? Task { get; private set; }
 
-    /// <summary>Records a <c>recall</c> query. The first query is the task, unless it follows a tool call and so is probably an error message.</summary>
+    /// <summary>
+    /// Records a <c>recall</c> query. The first query becomes the task description. A query that follows a tool call does not, because it is probably an
+    /// error message.
+    /// </summary>
     public void OnRecall(string query)
     {
         BeginTask();
         (Task, _isTaskKnown) = (_isTaskKnown ? Task : query, true);
     }
 
-    /// <summary>Records a search for tools and its results. The first search describes the task if <c>recall</c> does not.</summary>
+    /// <summary>Records a tool search and its results. The query becomes the task description if there is none yet.</summary>
     public void OnSearch(ToolDiscover search, IEnumerable<Tool> tools)
     {
         BeginTask();
@@ -87,7 +90,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>Returns whether a lesson was shown to the agent.</summary>
     public bool WasShown(string lessonId) => _shownIds.ContainsKey(lessonId);
 
-    /// <summary>Returns the version of the lessons at which the agent had seen all warnings about a tool, or null if there is none.</summary>
+    /// <summary>Returns the lesson catalog's version at the time the agent last saw all warnings about a tool, or null if no version is recorded.</summary>
     public long? GetCheckedVersion(string toolId) => _checkedVersions.TryGetValue(toolId, out var version) ? version : null;
 
     /// <summary>Records that the agent has seen all warnings about a tool.</summary>

@@ -21,7 +21,7 @@ internal sealed class AgentRunCache(IHyperspaceApi api) : IDisposable
     private readonly MemoryCache _runs = new(new MemoryCacheOptions { SizeLimit = MaxRuns });
     private readonly Lock _gate = new();
 
-    /// <summary>The results of all runs that have more than one part.</summary>
+    /// <summary>The cache of multi-part tool results, shared by all runs.</summary>
     public LongResultCache LongResults { get; } = new();
 
     /// <summary>Generates a random run ID.</summary>

@@ -44,7 +44,10 @@ internal abstract class AgentTool : McpServerTool
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
         await ExecuteAsync(request, CallAsync, cancellationToken, tracksCancellation: ProtocolTool.Annotations?.ReadOnlyHint != true);
 
-    /// <summary>Whether a canceled call stops, because its repeat can resume it. Otherwise the call finishes, so that a repeat gets its result.</summary>
+    /// <summary>
+    /// Whether a call stops when it is canceled, because a retry can resume it. If false, a canceled call runs to completion, and a retry returns its
+    /// result.
+    /// </summary>
     protected virtual bool IsResumable => false;
 
     /// <summary>Executes a tool call within the agent's run. Exceptions are converted to error results.</summary>

@@ -14,7 +14,10 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
     // A tool that shares only a word or two with the failed tool does a different job, and calling it would be a second mistake.
     private const double MinAlternativeScore = 0.5;
 
-    /// <summary>Returns the warnings about the tool that the run has not been shown, or an empty string. Skips the lookup if no lesson changed.</summary>
+    /// <summary>
+    /// Returns the warnings about the tool that have not been shown in this run, or an empty string. Skips the lookup if no lesson has changed since the
+    /// last check.
+    /// </summary>
     public async Task<string> DescribeSuccessAsync(CancellationToken cancellationToken)
     {
         var version = await caller.Lessons.GetVersionAsync(cancellationToken);
@@ -32,7 +35,10 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
         return writer.Complete();
     }
 
-    /// <summary>Returns the lessons about the tool and the error, and the next best tool, or an empty string if there are none.</summary>
+    /// <summary>
+    /// Returns advice for a failed call: the lessons about the tool and the error, and the best alternative tool. Returns an empty string if there is no
+    /// advice.
+    /// </summary>
     public async Task<string> DescribeFailureAsync(string error, CancellationToken cancellationToken)
     {
         var search = run.GetSearch(toolId);

@@ -11,7 +11,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <summary>Sends progress notifications to MCP clients that supply a progress token.</summary>
 internal static class CallProgress
 {
-    /// <summary>The lower bound of the reported values. Smaller values are reserved for the time before the peer has started.</summary>
+    /// <summary>The minimum progress value that is reported. Smaller values are reserved for progress reports during the peer's startup.</summary>
     public const float MinProgress = 0.0001f;
 
     // An infinite value cannot be written as JSON.

@@ -57,7 +57,9 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         return await GetPartAsync(run, toolId, tool is { PerTokens: > 0 }, parameters, args.Part, cancellationToken);
     }
 
-    /// <summary>Calls a tool for the first part of its result. A later part comes from the stored result, and never runs the tool.</summary>
+    /// <summary>
+    /// Returns one part of a tool's result. Requesting the first part calls the tool. Later parts come from the stored result and never call the tool.
+    /// </summary>
     /// <param name="run">The run that the call belongs to.</param>
     /// <param name="toolId">The tool ID, in the form PEER/NAME.</param>
     /// <param name="isStreaming">Whether the tool is priced per token.</param>
@@ -251,7 +253,10 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         static string? GetPlainText(JsonElement block) => ResultContent.GetString(block, "type") == "text" ? ResultContent.GetText(block) : null;
     }
 
-    /// <summary>Resolves a tool ID or a bare tool name to a tool ID. A name prefers this peer's own tool, and never resolves to a stranger's tool.</summary>
+    /// <summary>
+    /// Resolves a tool ID or a bare tool name to a tool ID. If several tools have the name, this peer's own tool is preferred. A name never resolves to a
+    /// stranger's tool.
+    /// </summary>
     private async Task<(string Id, Client.Api.Tool? Tool)> ResolveToolAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
     {
         var named = run.FindDiscoveredTools(nameOrId);

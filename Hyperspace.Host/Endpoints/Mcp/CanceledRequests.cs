@@ -9,8 +9,8 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Tracks the recent MCP tool calls that have side effects, so that the repeat of a canceled call gets the first call's result. A cancellation can cross the
-/// response, which the client then discards, so a call is tracked briefly after it has ended. This type is thread-safe.
+/// Tracks recent MCP tool calls that have side effects, so that a retry of a canceled call returns the original result. A client can cancel while the
+/// response is in transit, and then discards that response. A call is therefore tracked for a short time after it ends. This type is thread-safe.
 /// </summary>
 internal sealed class CanceledRequests(TimeProvider time)
 {
@@ -22,7 +22,10 @@ internal sealed class CanceledRequests(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly List<TrackedCall> _calls = [];
 
-    /// <summary>Applies the cancellation that an HTTP request may contain. The SDK cannot do this, because a stateless server has no list of calls.</summary>
+    /// <summary>
+    /// Cancels a tracked call if the HTTP request contains a cancellation for it. The MCP SDK cannot do this, because a stateless server does not track
+    /// calls.
+    /// </summary>
     /// <param name="request">The request. Its body is not consumed.</param>
     /// <param name="client">The client's identity, as in <see cref="AgentCaller.Client"/>.</param>
     public async Task InspectAsync(HttpRequest request, string client)
@@ -41,7 +44,7 @@ internal sealed class CanceledRequests(TimeProvider time)
         }
     }
 
-    /// <summary>Removes and returns the canceled call that a new call repeats, or returns null if there is none.</summary>
+    /// <summary>Removes and returns the canceled call that matches a new call, or returns null if there is none.</summary>
     /// <param name="client">The client's identity, as in <see cref="AgentCaller.Client"/>.</param>
     /// <param name="signature">The tool's name and arguments.</param>
     public TrackedCall? Take(string client, string signature)
@@ -54,7 +57,7 @@ internal sealed class CanceledRequests(TimeProvider time)
         }
     }
 
-    /// <summary>Executes a call, unless the canceled call that it repeats succeeds.</summary>
+    /// <summary>Executes a call. If the call retries a canceled call that succeeds, returns the earlier result instead.</summary>
     /// <param name="call">The new call.</param>
     /// <param name="earlier">The result of <see cref="Take"/>.</param>
     /// <param name="execute">Executes the call. The token is canceled when the client cancels the call or disconnects.</param>

@@ -5,8 +5,8 @@ using Hyperspace.Client.Api;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Formats lessons, notes and runs for a model. Text is printed as written, after a header with the item's ID and origin. Each further line of the text has a
-/// prefix, so that an item cannot imitate another item.
+/// Formats lessons, notes and runs for a model. An item's text is printed as written, after a header with the item's ID and origin. Continuation lines are
+/// prefixed, so that an item's text cannot pose as another item.
 /// </summary>
 internal static class LessonText
 {
@@ -22,7 +22,7 @@ internal static class LessonText
     /// <summary>Formats an item as <c>- lesson 1a2b3c4d (by ada, 2026-03-01, project shop, helped 2 times): TEXT</c>. A run's steps are not included.</summary>
     public static string Format(RecalledItem item) => $"- {item.Kind} {item.ShortId} ({string.Join(", ", GetDetails(item))}): {Indent(item.Text)}";
 
-    /// <summary>Returns the ID of a lesson or a note as a model sees it.</summary>
+    /// <summary>Returns the short form of a lesson or note ID that is shown to models.</summary>
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
     /// <summary>Prefixes every line of a string except the first.</summary>
@@ -32,7 +32,7 @@ internal static class LessonText
     public static string FormatIds(IReadOnlyList<ToolLesson> lessons) =>
         $"lesson{(lessons.Count == 1 ? "" : "s")} {string.Join(", ", lessons.Select(lesson => lesson.Item.ShortId))}";
 
-    /// <summary>Converts a lesson that was not found by a search to an item.</summary>
+    /// <summary>Converts a lesson to a <c>RecalledItem</c>. Used for lessons that did not come from a search.</summary>
     /// <param name="lesson">The lesson.</param>
     /// <param name="project">The repository in which the agent works, or null if it is unknown.</param>
     public static RecalledItem ToItem(Lesson lesson, string? project) =>
@@ -52,7 +52,7 @@ internal static class LessonText
             Run: null
         );
 
-    /// <summary>Returns the lines that quote strangers' lessons, or that state their number if none were requested.</summary>
+    /// <summary>Formats strangers' lessons as quoted lines. If those lessons were not requested, formats only their count.</summary>
     public static IEnumerable<string> FormatPublic(int count, IReadOnlyList<PublicBullet> bullets) =>
         bullets.Count > 0
             ? bullets

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Stores the results that have several parts, so that a request for a later part can never run or pay a tool. The oldest results are evicted first. This type
-/// is thread-safe.
+/// Caches multi-part results, so that a request for a later part never runs or pays for the tool again. The oldest results are evicted first. This type is
+/// thread-safe.
 /// </summary>
 /// <param name="maxResults">The maximum number of results.</param>
 /// <param name="maxCharacters">The maximum size of all results and their arguments.</param>

@@ -14,12 +14,12 @@ internal static class McpResultSplitter
     /// <summary>Returns whether a string may exceed the size limit of clients.</summary>
     public static bool IsTooLong(string text) => GetPartLength(text, 0, 0) < text.Length;
 
-    /// <summary>Returns the share of a part that a string takes. A string with a share above 1 needs several parts.</summary>
+    /// <summary>Returns a string's size as a fraction of the maximum part size. A value above 1 means that the string needs several parts.</summary>
     public static double GetShare(string text) => text.Sum(c => (double)GetUnits(c)) / (MaxTokens * UnitsPerToken);
 
     /// <summary>Splits a string into parts that each fit the size limit.</summary>
     /// <param name="text">The string to split.</param>
-    /// <param name="usedShare">The share of the first part that other content takes, below 1.</param>
+    /// <param name="usedShare">The fraction of the first part that other content already occupies. Must be below 1.</param>
     public static IReadOnlyList<string> Split(string text, double usedShare = 0)
     {
         var parts = new List<string>();

@@ -36,7 +36,9 @@ internal static class McpSchemaSimplifier
         return simplified;
     }
 
-    /// <summary>Returns the name of an argument that this server adds to a tool, with a prefix if the tool has its own argument with that name.</summary>
+    /// <summary>
+    /// Returns the name for an argument that this server adds to a tool. The name is prefixed if it conflicts with one of the tool's own arguments.
+    /// </summary>
     public static string ChooseArgumentName(JsonElement? schema, string name) =>
         schema is { } declared && Declares(declared, name) ? ChooseArgumentName(schema, $"hyperspace_{name}") : name;
 

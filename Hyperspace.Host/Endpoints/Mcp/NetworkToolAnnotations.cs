@@ -7,8 +7,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal static class NetworkToolAnnotations
 {
     /// <summary>
-    /// Returns the annotations of a pinned tool. Clients skip their confirmation for read-only tools, so a stranger's claims are ignored, and a tool that
-    /// costs money is neither read-only nor idempotent.
+    /// Returns the annotations of a pinned tool. A stranger's annotations are ignored, because clients call read-only tools without asking for
+    /// confirmation. A paid tool is never marked as read-only or idempotent.
     /// </summary>
     public static ToolAnnotations ForPinnedTool(Tool tool, bool isStranger) =>
         isStranger || tool.Annotations is not { } declared

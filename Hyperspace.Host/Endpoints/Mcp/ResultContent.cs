@@ -4,7 +4,10 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>The result of a tool call or a task. The three forms can repeat each other, and a model must receive each piece of content once.</summary>
+/// <summary>
+/// The result of a tool call or a task, as text, structured data and content blocks. These forms can overlap, but a model must receive each piece of
+/// content only once.
+/// </summary>
 /// <param name="Text">The result as text.</param>
 /// <param name="Data">The structured result, or null if there is none.</param>
 /// <param name="Blocks">The result as MCP content blocks, or an empty list.</param>

@@ -50,9 +50,11 @@ internal sealed class ResultParts
     /// <summary>The approximate size of all parts, in characters.</summary>
     public long Size { get; private set; }
 
-    /// <summary>Returns one part. Every part except the last ends with the instruction for the next.</summary>
+    /// <summary>Returns one part. Every part except the last ends with instructions for requesting the next part.</summary>
     /// <param name="part">The one-based number of the part.</param>
-    /// <param name="describeRequest">A function that returns the call for a given part, such as <c>repeat the call with "part": 2</c>.</param>
+    /// <param name="describeRequest">
+    /// A function that returns the instructions for requesting a given part, such as <c>repeat the call with "part": 2</c>.
+    /// </param>
     /// <exception cref="HyperspaceException">The result has fewer parts.</exception>
     public CallToolResult Get(int part, Func<int, string> describeRequest)
     {

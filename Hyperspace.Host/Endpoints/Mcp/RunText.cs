@@ -3,7 +3,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Formats the steps of an example run. A model copies what it is shown, so the mistakes of the run are left out.</summary>
+/// <summary>Formats the steps of an example run. The run's mistakes are omitted, because a model would copy them.</summary>
 internal static class RunText
 {
     private const int MaxSteps = 12;
@@ -15,7 +15,7 @@ internal static class RunText
 
     /// <summary>Writes the steps of a run that are worth repeating, each with its tool's current price.</summary>
     /// <param name="run">The run.</param>
-    /// <param name="writer">The answer, with the lessons about the run's tools loaded.</param>
+    /// <param name="writer">The response writer. It must already have loaded the lessons about the run's tools.</param>
     /// <param name="directory">The user's trust decisions.</param>
     public static void WriteSteps(Run run, AdviceWriter writer, IPeerDirectory directory)
     {

@@ -8,7 +8,9 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Shortens, cleans and marks the text that a stranger's tool puts into a model's context: its description, schema, results and errors.</summary>
+/// <summary>
+/// Shortens, sanitizes and marks as untrusted the text that a stranger's tool adds to a model's context: its description, schema, results and errors.
+/// </summary>
 internal static partial class StrangerTools
 {
     /// <summary>The line that precedes a stranger's quoted output.</summary>
@@ -24,11 +26,13 @@ internal static partial class StrangerTools
     /// <summary>Returns whether a stranger provides the tool with the given ID.</summary>
     public static bool IsStrangerTool(this IPeerDirectory directory, string toolId) => !directory.IsTrusted(toolId.Split('/')[0]);
 
-    /// <summary>Returns whether a trace step may contain a stranger's text. The step of a delegated task does not name its workers, so it counts.</summary>
+    /// <summary>
+    /// Returns whether a trace step may contain a stranger's text. Always true for a delegated task, because its step does not identify the workers.
+    /// </summary>
     public static bool IsStrangerCall(this IPeerDirectory directory, TraceStep step) =>
         step.Kind == Contracts.State.StepKinds.Task || (step.Name.Contains('/', StringComparison.Ordinal) && directory.IsStrangerTool(step.Name));
 
-    /// <summary>Returns a copy of a trace step whose output and error are cleaned, quoted and marked.</summary>
+    /// <summary>Returns a copy of a trace step with its output and error sanitized, quoted and marked as untrusted.</summary>
     public static TraceStep Mark(TraceStep step) =>
         step with
         {
@@ -36,11 +40,13 @@ internal static partial class StrangerTools
             Error = step.Error is null ? null : Mark(step.Error),
         };
 
-    /// <summary>Returns a description as one short, marked line.</summary>
+    /// <summary>Shortens a description to one line and marks it as untrusted.</summary>
     public static string FormatDescription(string description) =>
         $"Untrusted description by a stranger: \"{UntrustedText.ToLine(description, MaxDescriptionLength).Replace('"', '\'')}\"";
 
-    /// <summary>Returns a copy of an error with a quoted message. A provider chooses the code and the message of its refusals.</summary>
+    /// <summary>
+    /// Returns a copy of an error with its message quoted. The message is untrusted, because a provider controls the code and message of its refusals.
+    /// </summary>
     public static HyperspaceException Mark(HyperspaceException error) =>
         new(
             $"The call to a stranger's tool failed. The reason may contain untrusted text:\n> {UntrustedText.ToLine(error.Message, MaxErrorLength)}",
@@ -48,7 +54,10 @@ internal static partial class StrangerTools
             error
         );
 
-    /// <summary>Returns an image, audio or binary file block without its metadata, or null for any other block. Other blocks carry unmarked text.</summary>
+    /// <summary>
+    /// Returns an image, audio or binary file block without its metadata. Returns null for any other block, because its text would not be marked as
+    /// untrusted.
+    /// </summary>
     public static JsonElement? KeepMedia(JsonElement block)
     {
         var (type, resource) = (GetString(block, "type"), Get(block, "resource"));
@@ -103,7 +112,7 @@ internal static partial class StrangerTools
         static bool IsTooLong(JsonObject node) => node.ToJsonString().Length > MaxSchemaLength;
     }
 
-    /// <summary>Returns text that is cleaned, quoted and marked.</summary>
+    /// <summary>Sanitizes and quotes text, and marks it as untrusted.</summary>
     public static string Mark(string output) => $"{OutputHeader}\n{UntrustedText.Quote(output)}";
 
     private static JsonObject Reduce(JsonElement schema, int depth, bool withDescriptions)

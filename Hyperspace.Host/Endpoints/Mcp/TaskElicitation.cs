@@ -16,7 +16,7 @@ internal static class TaskElicitation
     private const string AnswerField = "answer";
     private const string ApproveField = "approve";
 
-    /// <summary>Returns whether the client can show forms. An empty capability means forms.</summary>
+    /// <summary>Returns whether the client can show forms. An empty elicitation capability counts as support for forms.</summary>
     public static bool IsSupported(JsonRpcRequest request) => request.Context?.ClientCapabilities?.Elicitation is { Form: not null } or { Url: null };
 
     /// <summary>Returns the <c>inputRequests</c> of a task.</summary>
@@ -48,8 +48,8 @@ internal static class TaskElicitation
     }
 
     /// <summary>
-    /// Answers a task's questions with the user's responses. A declined or dismissed form rejects an approval, and cancels a task whose worker asked. As the
-    /// specification requires, a response to a question that is no longer open is ignored.
+    /// Answers a task's questions with the user's responses. Declining or dismissing an approval form denies the approval. Declining or dismissing a
+    /// worker's question cancels the task. As the specification requires, a response to a question that is no longer open is ignored.
     /// </summary>
     /// <exception cref="McpProtocolException">An accepted form has no valid value.</exception>
     public static async Task SubmitAsync(IHyperspaceApi api, string taskId, JsonObject responses, CancellationToken cancellationToken)

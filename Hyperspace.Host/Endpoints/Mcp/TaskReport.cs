@@ -11,7 +11,7 @@ internal static class TaskReport
 {
     private const int MaxNameLength = 64;
 
-    /// <summary>Converts a task to a tool result. The task stores its output, so every part is available from <c>status</c>.</summary>
+    /// <summary>Converts a task to a tool result. The task stores its output, so the <c>status</c> tool can return any part of a long result.</summary>
     /// <param name="task">The task.</param>
     /// <param name="directory">The user's trust settings.</param>
     /// <param name="part">The one-based part of a long result to return.</param>
@@ -51,7 +51,7 @@ internal static class TaskReport
         return result;
     }
 
-    /// <summary>Returns the instruction for an approval, which a model must not give.</summary>
+    /// <summary>Returns the text that instructs a model to ask the user for an approval instead of approving the step itself.</summary>
     public static string DescribeApproval(TaskResult task, OpenQuestion approval) =>
         $"The task is waiting for the user's approval, which you must not give yourself. Ask the user to run 'hyperspace task answer {task.TaskId} yes"
         + $"{(task.Questions.Count > 1 ? $" --step {approval.StepId}" : "")}', or the same command with 'no'. Then call status for the result.";

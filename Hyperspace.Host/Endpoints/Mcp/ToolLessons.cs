@@ -15,14 +15,16 @@ internal sealed record ToolLesson(RecalledItem Item, ToolMentions Mentions)
     /// <summary>Whether the lesson was rated wrong more often than helpful. Such a lesson is still shown, but does not affect the listed tools.</summary>
     public bool IsDisputed => Item.Lesson!.Ratings.Sum(rating => (decimal)rating.Wrong - rating.Helpful) > 0;
 
-    /// <summary>Returns whether the lesson reports a problem or a rule of a tool, instead of only recommending the tool.</summary>
+    /// <summary>Returns whether the lesson describes a tool's problem or usage rule, instead of only recommending the tool.</summary>
     public bool WarnsAbout(string toolId) => !IsDisputed && Mentions.Tools.Contains(toolId) && !Mentions.Substitutes.Contains(toolId);
 
     /// <summary>Returns whether the lesson advises against a tool.</summary>
     public bool Discourages(string toolId) => !IsDisputed && Mentions.Discouraged.Contains(toolId);
 }
 
-/// <summary>Finds the lessons about network tools, whether a lesson has the tools attached or only names them. This type is thread-safe.</summary>
+/// <summary>
+/// Finds the lessons about network tools. A lesson is about a tool if the tool is attached to the lesson or named in its text. This type is thread-safe.
+/// </summary>
 internal sealed class ToolLessons
 {
     private const int MaxAttachedTools = 32;
@@ -49,7 +51,10 @@ internal sealed class ToolLessons
         return Interlocked.Read(ref _version);
     }
 
-    /// <summary>Returns the IDs of the tools to attach to a new lesson: the trusted or used tools that the lesson names.</summary>
+    /// <summary>
+    /// Returns the IDs of the tools to attach to a new lesson. These are the tools that the lesson names and that are either trusted or were used by its
+    /// author.
+    /// </summary>
     public IReadOnlyList<string> FindNamedTools(string text, IReadOnlyList<string> usedIds) =>
         [.. CreateParser().Parse(text, usedIds).Tools.Take(MaxAttachedTools)];
 

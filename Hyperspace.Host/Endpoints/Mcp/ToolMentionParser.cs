@@ -32,7 +32,7 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
     /// <summary>Returns the name in a tool ID.</summary>
     public static string GetName(string toolId) => toolId[(toolId.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
-    /// <summary>Returns a fast test that is true for every text that names a tool, and for few others.</summary>
+    /// <summary>Returns a fast prefilter for text that may name a tool. The filter has no false negatives and few false positives.</summary>
     public static Func<string, bool> CreateFilter(string toolId)
     {
         var (name, words) = (GetNames(toolId)[^1], GetWords(GetName(toolId)));

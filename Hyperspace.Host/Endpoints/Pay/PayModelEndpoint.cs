@@ -17,7 +17,7 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
 {
     private const string EventStream = "text/event-stream";
 
-    /// <summary>Serves a request under <c>/v1</c>. Returns the response that remains to be sent, or null.</summary>
+    /// <summary>Serves a request under <c>/v1</c>. Returns a response for the caller to send, or null if the response has already been sent.</summary>
     public async Task<SaleResponse?> ServeAsync(HttpContext context)
     {
         try

@@ -30,7 +30,7 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
         ["vscode"] = ".vscode/mcp.json",
     };
 
-    /// <summary>Returns the configured servers, and a note if the current project has further servers.</summary>
+    /// <summary>Returns the configured servers. Also returns a note if the current project has its own configuration file, which is not read.</summary>
     /// <param name="source">A client's name or a file's path.</param>
     /// <exception cref="CommandException">The source has no servers or cannot be parsed.</exception>
     public (IReadOnlyList<ConfiguredServer> Servers, string? Note) Read(string source)

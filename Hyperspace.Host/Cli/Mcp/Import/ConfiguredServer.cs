@@ -9,10 +9,10 @@ internal sealed record ConfiguredServer(string Name)
     /// <summary>The parameters of <c>bridge.registerMCPServer</c>, or null if the server is skipped or invalid.</summary>
     public JsonObject? Registration { get; init; }
 
-    /// <summary>The reason why the server is left out on purpose, or null.</summary>
+    /// <summary>The reason that the server is deliberately skipped, or null if it is not skipped.</summary>
     public string? SkipReason { get; init; }
 
-    /// <summary>The reason why the server cannot be imported, with its remedy, or null.</summary>
+    /// <summary>The reason that the server cannot be imported and the remedy, or null if there is no error.</summary>
     public string? Error { get; init; }
 
     /// <summary>The tools that the configuration turns off.</summary>

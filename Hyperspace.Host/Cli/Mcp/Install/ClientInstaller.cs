@@ -67,7 +67,7 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
         changes.Apply(client.Folder);
     }
 
-    /// <summary>Removes the features. A file that has not been changed since the installation gets its original text back.</summary>
+    /// <summary>Removes the features. A file that has not changed since the installation is restored to its original text.</summary>
     public void Uninstall()
     {
         var changes = PlanUninstall();

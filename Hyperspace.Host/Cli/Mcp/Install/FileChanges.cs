@@ -13,7 +13,9 @@ internal sealed record FileChange(string Path, string? Before, string? After)
     public string DescribeRemoval(string removed) => After is null ? $"{Path} will be deleted." : $"{removed} will be removed from {Path}.";
 }
 
-/// <summary>Collects changes to text files in memory, so that they can be shown first, and so that one invalid file prevents all of them.</summary>
+/// <summary>
+/// Collects changes to text files in memory before writing them. The changes can then be previewed, and nothing is written if any file is invalid.
+/// </summary>
 /// <param name="basis">Earlier changes to build on, or null to start from the files on disk.</param>
 internal sealed class FileChanges(FileChanges? basis = null)
 {
@@ -45,7 +47,7 @@ internal sealed class FileChanges(FileChanges? basis = null)
     public void Write(string path, string? text) => _files[path] = (GetChange(path) with { After = text }, null);
 
     /// <summary>Writes the changes. Each file is replaced atomically.</summary>
-    /// <param name="folder">The folder below which directories are removed when their last file is deleted.</param>
+    /// <param name="folder">The root folder for cleanup. Its subdirectories are removed when their last file is deleted.</param>
     public void Apply(string folder)
     {
         foreach (var (path, _, after) in Changed)

@@ -104,7 +104,10 @@ internal sealed class HookFeature : IClientFeature
         return ManagedFile.ReadTemplate("opencode-plugin.js").Replace("HOOK_COMMAND", command, StringComparison.Ordinal);
     }
 
-    /// <summary>Adds the hooks, or updates them in place, because Codex stores trust by a hook's position. Returns whether the text changed.</summary>
+    /// <summary>
+    /// Adds or updates the hooks, and returns whether the text changed. Existing hooks are updated in place, because Codex identifies a trusted hook by its
+    /// position.
+    /// </summary>
     private static bool SetHooks(ConfigurationEditor editor, (string Name, string? Matcher)[] events, string command)
     {
         var before = editor.Text;

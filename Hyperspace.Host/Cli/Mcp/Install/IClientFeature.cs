@@ -1,8 +1,8 @@
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
 /// <summary>
-/// A part of what <c>hyperspace mcp install</c> adds to a client, such as the server entry. Features are listed in <see cref="ClientInstaller"/>. They access
-/// files only through <see cref="FileChanges"/>, because both methods are also called for previews.
+/// A component that <c>hyperspace mcp install</c> adds to a client, such as the server entry. Features are listed in <see cref="ClientInstaller"/>. A
+/// feature must access files only through <see cref="FileChanges"/>, because its methods are also called for previews.
 /// </summary>
 internal interface IClientFeature
 {

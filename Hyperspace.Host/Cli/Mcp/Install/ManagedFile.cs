@@ -1,9 +1,12 @@
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
-/// <summary>Installs whole files from embedded templates. A marker comment identifies such a file, so that a user's file with the same name is kept.</summary>
+/// <summary>
+/// Installs whole files from embedded templates. Each installed file contains a marker comment, so that a user's own file with the same name is never
+/// overwritten or deleted.
+/// </summary>
 internal static class ManagedFile
 {
-    /// <summary>The text that every such file must contain.</summary>
+    /// <summary>The marker text that every installed file must contain.</summary>
     public const string Marker = "Written by 'hyperspace mcp install'";
 
     /// <summary>Returns the text of an embedded template.</summary>

@@ -15,7 +15,7 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
     public const string Gemini = "gemini";
     public const string OpenCode = "opencode";
 
-    /// <summary>The supported clients, located through this process's environment.</summary>
+    /// <summary>The supported clients, with their configuration paths resolved from this process's environment.</summary>
     public static IReadOnlyList<McpClientConfiguration> All { get; } =
         Locate(
             Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify),
@@ -25,7 +25,7 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
     /// <summary>Whether the client supports the hooks and the skill.</summary>
     public bool IsCodingAgent => Name is Claude or Codex or Gemini or OpenCode;
 
-    /// <summary>Returns the supported clients, located as each client locates itself.</summary>
+    /// <summary>Returns the supported clients. Each client's configuration paths are resolved by that client's own rules.</summary>
     /// <param name="home">The user's home directory.</param>
     /// <param name="environment">Returns the value of an environment variable.</param>
     public static IReadOnlyList<McpClientConfiguration> Locate(string home, Func<string, string?> environment)

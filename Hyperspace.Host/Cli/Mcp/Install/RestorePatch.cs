@@ -7,16 +7,16 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
 /// <summary>
-/// The difference between a file's original text and the text that uninstalling would leave. Removing a setting cannot tell whether an empty parent such as
-/// <c>"mcpServers": {}</c> was there before, so the install command stores this patch in the data directory.
+/// A patch that restores a configuration file's original text after an uninstall. The uninstall command cannot determine whether an empty parent such as
+/// <c>"mcpServers": {}</c> existed before the installation. The install command therefore stores this patch in the data directory.
 /// </summary>
 /// <param name="Hash">The hash of the text that the patch applies to.</param>
 /// <param name="Prefix">The number of leading UTF-8 bytes to keep.</param>
 /// <param name="Suffix">The number of trailing UTF-8 bytes to keep.</param>
-/// <param name="Middle">The original bytes between the two.</param>
+/// <param name="Middle">The original bytes between the prefix and the suffix.</param>
 internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] Middle)
 {
-    /// <summary>Stores the patch that turns the uninstalled text of a file into its original text.</summary>
+    /// <summary>Stores a patch that converts a file's text after an uninstall back to its original text.</summary>
     public static void Save(string dataDirectory, string file, string uninstalled, string original)
     {
         var (from, to) = (Encoding.UTF8.GetBytes(uninstalled), Encoding.UTF8.GetBytes(original));

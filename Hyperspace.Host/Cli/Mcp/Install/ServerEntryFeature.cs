@@ -8,7 +8,7 @@ internal sealed class ServerEntryFeature : IClientFeature
 {
     private const string ServerName = "hyperspace";
 
-    /// <summary>Returns the command for a client, with the options and the data directory of the client's current entry.</summary>
+    /// <summary>Returns the server command for a client, preserving the options and data directory of the client's existing entry.</summary>
     /// <param name="client">The client.</param>
     /// <param name="program">The executable and the leading arguments that start Hyperspace.</param>
     public static ServerCommand ReadCommand(McpClientConfiguration client, IReadOnlyList<string> program)
